@@ -97,6 +97,9 @@ func (x *injection) fire() error {
 		"request", kmsg.NameForKey(x.call.Header.Key), "client.id", x.request.ClientID)
 	defer x.call.park()()
 	if x.fault.Fire(x.ctx) {
+		if x.ctx.Err() == nil { // the client has not closed it
+			x.s.cutMembers.add(x.call.Session, x.s.Now())
+		}
 		return cmp.Or(x.ctx.Err(), ErrInjected)
 	}
 	x.call.Received = x.s.Now() // the delay does not count towards the request's own timeout

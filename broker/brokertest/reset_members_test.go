@@ -7,8 +7,10 @@ import (
 	"runtime"
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/broker"
@@ -209,6 +211,28 @@ func TestResetDropsMembers(t *testing.T) {
 		t.Errorf("the groups %q are left", got)
 	}
 	check(live, protocol.UnknownMemberID)
+}
+
+// A client notices that a fault has closed its connection only at its next heartbeat.
+func TestResetKeepsAMemberThatAFaultHasCut(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		network := NewNetwork(t)
+		b := Start(t, append(longSessions, WithNetwork(network))...)
+		kafka := Control(t, b)
+		consumer := client(t, b, kgo.Dialer(network.Dial), kgo.ConsumerGroup("g"), kgo.ConsumeTopics("a"),
+			kgo.RetryBackoffFn(func(int) time.Duration { return 2 * time.Second }))
+		kafka.CreateTopic(Topic{Name: "a"})
+		before := kafka.WaitPositions("g").Members
+		kafka.Inject(Fault{Keys: []string{"Heartbeat"}, Disconnect: true}).Wait(1)
+		synctest.Wait()
+		Reset(t, b)
+		Reset(t, b)
+		kafka.CreateTopic(Topic{Name: "a"})
+		if after := kafka.WaitPositions("g").Members; after[0].ID != before[0].ID {
+			t.Errorf("the member was %v, and is %v", before, after)
+		}
+		consumer.Close()
+	})
 }
 
 // The broker reads nothing from a connection while its JoinGroup waits, but a reset sees that the

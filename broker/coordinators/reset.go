@@ -31,9 +31,10 @@ func (g *Groups) KeepOffsets() (resume func()) {
 }
 
 // DropMembers removes the members for which connected returns false, or all if connected is nil.
-func (g *Groups) DropMembers(ctx context.Context, connected func(group, member string) bool) error {
+// Those for which wasCut returns true get time to reconnect.
+func (g *Groups) DropMembers(ctx context.Context, connected, wasCut func(group, member string) bool) error {
 	op := func(m *group.Machine, now int64, t coordinator.Token) coordinator.Effects {
-		return m.DropMembers(now, t, connected)
+		return m.DropMembers(now, t, connected, wasCut)
 	}
 	return resetAll(ctx, g.Partitions(), g.Do, op, nil)
 }

@@ -161,7 +161,7 @@ func (m *Machine) Elected(now int64) coordinator.Effects {
 			s.loadClassic(g)
 		}
 		if g := m.groups[id]; !protocolOf(g).empty() {
-			g.reconnectBy = now + reconnectMs
+			g.reconnectBy = now + ReconnectMs
 		}
 	}
 	m.inherited, m.disconnected = map[memberOfGroup]bool{}, nil

@@ -9,9 +9,9 @@ import (
 	"weir/protocol"
 )
 
-// reconnectMs is how long the members of a group need to send a heartbeat to a new coordinator:
+// ReconnectMs is how long the members of a group need to send a heartbeat to a new coordinator:
 // twice the longest default heartbeat interval.
-const reconnectMs = 10_000
+const ReconnectMs = 10_000
 
 // maxDropped limits the groups in Machine.dropped. Tests can use a new group each time.
 const maxDropped = 10_000
@@ -19,10 +19,11 @@ const maxDropped = 10_000
 // DropMembers removes the members for which connected returns false, also static ones, or all
 // members if connected is nil. The other members rebalance. The reply is as for Reset.
 //
-// Shortly after the election of a coordinator, a member without a connection may be looking for it.
-// Its session then ends at group.reconnectBy, unless it sends a heartbeat.
+// A member without a connection may be reconnecting: shortly after the election of a coordinator, or if
+// wasCut, which may be nil, reports that the broker has closed it. Its session then ends within ReconnectMs,
+// unless it sends a heartbeat.
 func (m *Machine) DropMembers(
-	now int64, t coordinator.Token, connected func(group, member string) bool,
+	now int64, t coordinator.Token, connected, wasCut func(group, member string) bool,
 ) coordinator.Effects {
 	s := m.startStep(now)
 	done := true
@@ -38,6 +39,10 @@ func (m *Machine) DropMembers(
 			}
 			if connected != nil && now < g.reconnectBy {
 				s.setTimer(timer(sessionTimer, id, member), g.reconnectBy)
+				return false
+			}
+			if connected != nil && wasCut != nil && wasCut(id, member) {
+				s.setTimer(timer(sessionTimer, id, member), now+ReconnectMs)
 				return false
 			}
 			if m.dropped == nil || len(m.dropped) >= maxDropped {

@@ -14,12 +14,12 @@ func TestDropMembersAfterAnElection(t *testing.T) {
 	m.groups["g"] = &group{id: "g", metadata: appendGroupValue(nil, &value)}
 	m.Elected(1000)
 	none := func(string, string) bool { return false }
-	timers := m.DropMembers(2000, 1, none).Timers
-	want := coordinator.Timer{Key: timer(timerClassicSession, "g", "m"), At: 1000 + reconnectMs}
+	timers := m.DropMembers(2000, 1, none, nil).Timers
+	want := coordinator.Timer{Key: timer(timerClassicSession, "g", "m"), At: 1000 + ReconnectMs}
 	if m.groups["g"].classic.empty() || !slices.Contains(timers, want) {
 		t.Errorf("got the timers %v, want a member whose session ends at %d", timers, want.At)
 	}
-	if m.DropMembers(want.At, 2, none); !m.groups["g"].classic.empty() {
+	if m.DropMembers(want.At, 2, none, nil); !m.groups["g"].classic.empty() {
 		t.Error("the member stays after it has had the time to reconnect")
 	}
 }

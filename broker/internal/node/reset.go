@@ -131,7 +131,7 @@ func (n *Node) resetGroups(ctx context.Context, all []*Node, allMembers bool) er
 	}
 	shareGroups := coordinators.SurvivingShares{}
 	for _, x := range all {
-		if err := x.serving.groups.DropMembers(ctx, connected); err != nil {
+		if err := x.serving.groups.DropMembers(ctx, connected, x.serving.api.WasCut); err != nil {
 			return err
 		}
 		members, err := x.listMembers(ctx)

@@ -20,7 +20,7 @@ func (n *Node) listMembers(ctx context.Context) ([]stale.Member, error) {
 		members = append(members, stale.Member{Group: group, ID: id})
 		return true
 	}
-	if err := n.serving.groups.DropMembers(ctx, keep); err != nil {
+	if err := n.serving.groups.DropMembers(ctx, keep, nil); err != nil {
 		return nil, err
 	}
 	return members, nil
