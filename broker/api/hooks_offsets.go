@@ -86,7 +86,7 @@ func filterCommits[P any](f commitFilter, name string, id [16]byte, topic *contr
 		index, offset, epoch := fields(&all[i])
 		if mayDrop {
 			x := f.commitOf(name, index, offset, *epoch)
-			x.IsMissing = topic == nil || topic.Partition(index) == nil
+			x.IsMissing, x.At = topic == nil || topic.Partition(index) == nil, h.s.Now()
 			evidence := h.s.Stale.Commit(h.tracked, x)
 			if evidence == stale.None && h.overlapsReset() {
 				evidence = stale.Interrupted

@@ -25,11 +25,16 @@ type committer struct {
 // maxDoubts is how many commits of a member that repeats them are dropped without proof.
 const maxDoubts = 2
 
+// retryWithin is how soon a client repeats a request that has failed.
+const retryWithin = time.Second
+
 type lastCommit struct {
 	offset  int64
 	stored  int64 // the generation in which one was last stored, or the member got the partition
 	repeats bool  // the member commits periodically, even without progress
 	doubts  int
+	existed int64 // the generation in which it last committed the partition while that existed
+	at      time.Time
 }
 
 // Commit is the commit of one partition.
@@ -39,6 +44,7 @@ type Commit struct {
 	Offset    int64
 	Epoch     int32
 	IsMissing bool // the partition does not exist
+	At        time.Time
 }
 
 // Member records that a group member uses a connection.
@@ -51,11 +57,8 @@ func (t *Tracker) Member(c *Conn, group, id string) {
 
 // startAt records that a member has asked for its group's offset, as it does when it gets a partition.
 func (t *Tracker) startAt(key committer, offset int64) {
-	last, isKnown := t.commits[key]
-	if !isKnown {
-		last.stored = t.Generation()
-	}
-	last.offset = max(last.offset, offset)
+	last := t.commits[key]
+	last.stored, last.offset, last.doubts = t.Generation(), max(offset, 0), 0
 	put(&t.commits, key, last)
 }
 
@@ -66,7 +69,6 @@ func (t *Tracker) Committed(c *Conn, group string, id Partition, offset int64, n
 	t.recentOf(c, id).ask(asked{groupOf(group), offset, now, c.member != 0})
 	if c.member != 0 {
 		t.startAt(committer{c.member, id}, offset)
-		delete(t.retrying, c.member)
 	}
 	h := t.logs[id]
 	if h == nil || offset < 0 {
@@ -90,6 +92,8 @@ const (
 	OldEpoch    Evidence = "its leader epoch is from before the reset"
 	OldMember   Evidence = "the member was in the group before the reset, and has not read the new log that far"
 	OldClient   Evidence = "its client id read the partition for this group before the reset, and has not read the new log that far"
+	NoPartition Evidence = "the member is from before the reset, and the partition does not exist"
+	Retried     Evidence = "it repeats a commit that failed before the reset"
 	Interrupted Evidence = "it overlapped a reset" // see Tracker.Interrupts
 )
 
@@ -101,29 +105,34 @@ func (t *Tracker) Commit(c *Conn, x Commit) Evidence {
 	last, hasCommitted := t.commits[key]
 	evidence := t.judge(c, x, &last)
 	if evidence == None && x.IsMissing && x.Member != "" {
-		put(&t.retrying, key.member, true)
+		put(&t.retrying, key.member, x.At)
 	}
 	if evidence == None {
 		last.repeats = last.repeats || hasCommitted && last.stored == t.Generation() && last.offset == x.Offset
 		last.stored, last.doubts = t.Generation(), 0
+		if !x.IsMissing {
+			last.existed = t.Generation()
+		}
 		if r := t.recent[readerKey{c.client, x.Partition}]; r != nil && x.Member == "" {
 			r.commit(c, groupOf(x.Group), x.Offset)
 		}
 	}
-	last.offset = x.Offset
+	last.offset, last.at = x.Offset, x.At
 	put(&t.commits, key, last)
 	return evidence
 }
 
 func (t *Tracker) judge(c *Conn, x Commit, last *lastCommit) Evidence {
 	h, m := t.logs[x.Partition], memberOf(x.Group, x.Member)
-	if t.survivors[m] && x.Epoch < t.epoch && last.stored < t.Generation() {
-		if x.IsMissing { // it commits all of its partitions before it rejoins, and would retry for minutes
-			return OldMember
+	if x.Epoch < t.epoch && (t.survivors[m] || x.Member != "" && t.isOld(c)) {
+		// A member commits all of its partitions before it rejoins, and retries for minutes if one is missing.
+		if x.IsMissing && last.existed < t.Generation() {
+			return NoPartition
 		}
-		if t.retrying[m] && x.Offset == last.offset && last.doubts == 0 { // the reset has restored the missing partition
+		isRetry := last.repeats && x.Offset == last.offset && x.At.Sub(last.at) < retryWithin && x.At.Sub(t.retrying[m]) < retryWithin
+		if isRetry && last.stored < t.Generation() && last.doubts == 0 { // the reset has restored the missing partition
 			last.doubts++
-			return OldMember
+			return Retried
 		}
 	}
 	if h == nil || x.Offset <= h.Unchanged || x.Offset > h.OldEnd {
@@ -183,8 +192,10 @@ func (h *history) isStale(c *Conn, x Commit, r *reader, last *lastCommit, genera
 	hasResumed := last.stored == generation
 	isBehind := !hasResumed && x.Offset > last.offset // it had not committed this much of the old log
 	// A position that was already stale when the member last committed is a namesake's, or was left behind.
+	// So is one at a former leader.
 	mayBeOwn := func(p *position) bool {
-		return p.isStale && x.Offset <= p.high && p.conn.isOpen() && p.fetched >= last.stored
+		return p.isStale && x.Offset <= p.high && p.conn.isOpen() && p.fetched >= last.stored &&
+			slices.ContainsFunc(r.current, func(now *position) bool { return now.conn.broker == p.conn.broker })
 	}
 	switch own := c.positions[x.Partition]; {
 	case x.Offset > delivered, x.Epoch == 0 && isBehind:

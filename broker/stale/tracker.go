@@ -3,6 +3,7 @@ package stale
 import (
 	"sync"
 	"sync/atomic"
+	"time"
 )
 
 // maxEntries limits each table. A full one forgets, which only lets stale offsets pass.
@@ -48,7 +49,7 @@ type Tracker struct {
 	commits     map[committer]lastCommit
 	recent      map[readerKey]*recent
 	assignments map[group]*assignment
-	retrying    map[member]bool // a commit for a missing partition, which many clients repeat until it succeeds
+	retrying    map[member]time.Time // the last commit for a missing partition, which many clients repeat until it succeeds
 
 	epoch        int32 // Reset.NewFloor
 	hadEpochZero bool  // the logs before the last reset began at epoch 0

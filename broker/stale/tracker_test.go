@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// play runs a story about one partition. A step is "reset", "delete" for its topic, or a connection, an
+// play runs a story about one partition. A step is "reset", "pause", "delete" for its topic, or a connection, an
 // operation, numbers, and "!" if it must be found stale. A connection's name begins with its client id, and ends
 // with ' on the second broker. All members are in group g. Commits without a member are for the group "other".
 func play(t *testing.T, story string) {
@@ -17,6 +17,10 @@ func play(t *testing.T, story string) {
 	resets, logs := int32(0), map[Partition]Log{id: {OldEnd: 9}}
 	for step := range strings.SplitSeq(story, ";") {
 		words := strings.Fields(strings.TrimSuffix(step, "!"))
+		if words[0] == "pause" {
+			now = now.Add(2 * time.Second)
+			continue
+		}
 		if words[0] == "delete" {
 			logs = nil
 			continue
@@ -50,7 +54,7 @@ func play(t *testing.T, story string) {
 			if member == "" {
 				group = "other"
 			}
-			x := Commit{Group: group, Member: member, Partition: id, Offset: n[0], Epoch: int32(n[1]), IsMissing: operation == "missing"}
+			x := Commit{Group: group, Member: member, Partition: id, Offset: n[0], Epoch: int32(n[1]), IsMissing: operation == "missing", At: now}
 			got = tracker.Commit(c, x) != None
 		case "fenced": // at an offset, with an epoch
 			tracker.Fenced(c, id, n[0], int32(n[1]))
@@ -103,25 +107,30 @@ func TestStories(t *testing.T) {
 		"partition was reassigned": member + "a0 commit:m 3; a2 join:n; a2 committed 3; a3 fetch 3; " +
 			"reset; a3 fetch 0 1; a2 commit:n 1; reset; a3 fetch 0 2; a2 commit:n 2",
 
-		"deleted topic":                 "a1 fetch 0 3; delete; reset; a1 fetch 3!; a1 fetch 0",
-		"commit for a deleted topic":    member + "delete; reset; a0 commit:m 3!",
-		"administrator before a reader": "a2 commit 4; a1 fetch 0 9; reset; a2 commit 4; a1 fetch 0 9; reset; a2 commit 5",
-		"administrator after a reader":  "a1 fetch 0 9; a2 commit 4; reset; a2 commit 4; a1 fetch 0 9; a2 commit 8; reset; a2 commit 4",
-		"new administrator":             "a1 fetch 0 9; a2 commit 4; a2 close; reset; a3 commit 5",
-		"administrator lists offsets":   "a1 fetch 0 9; a2 committed:other -1; a1 fetch 9; reset; a2 commit 4",
-		"reader of another group":       "a2 committed:other 0; a3 committed:g 0; a1 fetch 0 9; a2 commit 4; reset; a2 commit 5",
-		"reader after a consumer":       manual + "a1 close; a3 latest 3; a3 fetch 3 5; reset; a2 commit 4",
-		"first use of a group":          "a1 fetch 0 3; reset; a2 commit 3",
-		"consumer that seeks":           "a1 fetch 0 9; a1 fetch 9; a2 commit 4; reset; a2 commit 5!; a1 fetch 0 2; a2 commit 6!; a2 commit 2",
-		"manual consumer reconnects":    manual + "a1 close; a3 fetch 3; reset; a2 commit 3!",
-		"manual consumer sleeps":        manual + "reset; reset; a2 commit 2!",
-		"old epoch of any client":       "reset; reset; b1 commit 3 1!; b1 commit 3 0; b1 commit 3 2",
-		"epoch 0 at a position":         "a1 fetch 0 3; a2 latest 3; reset; a2 commit 3 0",
-		"new epoch":                     member + "reset; a0 commit:m 3 1",
-		"removed partition":             member + "a0 missing:m 0; reset; a0 missing:m 0!; a2 missing 0; a0 commit:m 0 1; a0 missing:m 0",
-		"retry after a deletion":        member + "a0 missing:m 3; reset; a1 fetch 0 3; a0 commit:m 3!; a0 commit:m 3",
-		"rejoin after a deletion":       member + "a0 missing:m 3; a0 committed -1; reset; a1 fetch 0 3; a0 commit:m 3",
-		"member has rejoined":           member + "reset; a0 join:n; a0 commit:n 3!",
+		"deleted topic":                       "a1 fetch 0 3; delete; reset; a1 fetch 3!; a1 fetch 0",
+		"commit for a deleted topic":          member + "delete; reset; a0 commit:m 3!",
+		"administrator before a reader":       "a2 commit 4; a1 fetch 0 9; reset; a2 commit 4; a1 fetch 0 9; reset; a2 commit 5",
+		"administrator after a reader":        "a1 fetch 0 9; a2 commit 4; reset; a2 commit 4; a1 fetch 0 9; a2 commit 8; reset; a2 commit 4",
+		"new administrator":                   "a1 fetch 0 9; a2 commit 4; a2 close; reset; a3 commit 5",
+		"administrator lists offsets":         "a1 fetch 0 9; a2 committed:other -1; a1 fetch 9; reset; a2 commit 4",
+		"reader of another group":             "a2 committed:other 0; a3 committed:g 0; a1 fetch 0 9; a2 commit 4; reset; a2 commit 5",
+		"reader after a consumer":             manual + "a1 close; a3 latest 3; a3 fetch 3 5; reset; a2 commit 4",
+		"first use of a group":                "a1 fetch 0 3; reset; a2 commit 3",
+		"consumer that seeks":                 "a1 fetch 0 9; a1 fetch 9; a2 commit 4; reset; a2 commit 5!; a1 fetch 0 2; a2 commit 6!; a2 commit 2",
+		"manual consumer reconnects":          manual + "a1 close; a3 fetch 3; reset; a2 commit 3!",
+		"manual consumer sleeps":              manual + "reset; reset; a2 commit 2!",
+		"old epoch of any client":             "reset; reset; b1 commit 3 1!; b1 commit 3 0; b1 commit 3 2",
+		"epoch 0 at a position":               "a1 fetch 0 3; a2 latest 3; reset; a2 commit 3 0",
+		"new epoch":                           member + "reset; a0 commit:m 3 1",
+		"removed partition":                   member + "a0 missing:m 0; reset; a0 missing:m 0!; a2 missing 0; a0 commit:m 0 1; a0 missing:m 0",
+		"retry after a deletion":              member + "a0 missing:m 3; a0 missing:m 3; reset; a1 fetch 0 3; a0 commit:m 3!; a0 commit:m 3",
+		"one failed commit":                   member + "a0 missing:m 3; reset; a1 fetch 0 3; a0 commit:m 3",
+		"retries have ended":                  member + "a0 missing:m 3; a0 missing:m 3; pause; reset; a1 fetch 0 3; a0 commit:m 3",
+		"removed partition is assigned again": member + "reset; a0 committed -1; a0 missing:m 0!",
+		"position at a former leader":         member + "a0 commit:m 3; a0 commit:m 3; a2' fetch 3; reset; a2' fetch 0 3; a0 commit:m 3",
+		"member gets the partition again":     member + "a3 fetch 0 3; reset; a0 committed -1; a3 fetch 0 3; a0 commit:m 3",
+		"rejoin after a deletion":             member + "a0 missing:m 3; a0 missing:m 3; a0 committed -1; reset; a1 fetch 0 3; a0 commit:m 3",
+		"member has rejoined":                 member + "reset; a0 join:n; a0 commit:n 3!",
 
 		"late commit":         member + "reset; a0 commit:m 3!; a2 commit:m 3!; a1 fetch 0 2; a0 commit:m 3!; a0 commit:m 2",
 		"transaction":         member + "reset; b1 fetch 0 5; p1 commit:m 3!; a1 fetch 0 5; p1 commit:m 3",
