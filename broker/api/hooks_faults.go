@@ -96,10 +96,11 @@ func (x *injection) fire() error {
 	x.s.Log.Info("injecting a fault of the control API into a request", "fault", x.fault.ID,
 		"request", kmsg.NameForKey(x.call.Header.Key), "client.id", x.request.ClientID)
 	defer x.call.park()()
-	if x.fault.Fire(x.ctx) {
-		if x.ctx.Err() == nil { // the client has not closed it
-			x.s.cutMembers.add(x.call.Session, x.s.Now())
-		}
+	disconnects := x.fault.Fire(x.ctx)
+	if x.s.Stale.IsEnabled() && x.ctx.Err() == nil && (disconnects || x.fault.Code != protocol.None && x.call.Header.Key != int16(kmsg.Produce)) {
+		x.s.Stale.Faulted(x.request.ClientID, x.fault.IsLasting(), x.s.Now())
+	}
+	if disconnects {
 		return cmp.Or(x.ctx.Err(), ErrInjected)
 	}
 	x.call.Received = x.s.Now() // the delay does not count towards the request's own timeout

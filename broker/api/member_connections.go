@@ -2,11 +2,7 @@ package api
 
 import (
 	"hash/maphash"
-	"slices"
 	"sync"
-	"time"
-
-	"weir/coordinator/group"
 )
 
 // maxConnectionMembers limits the members that one connection remembers. Beyond it the connection
@@ -23,11 +19,6 @@ var memberSeed = maphash.MakeSeed()
 
 func keyOfMember(group, member string) memberKey {
 	return memberKey(maphash.Comparable(memberSeed, [2]string{group, member}))
-}
-
-// keysOfMember also returns the key of a classic member's first join, which has only the uuid.
-func keysOfMember(group, member string) [2]memberKey {
-	return [2]memberKey{keyOfMember(group, member), keyOfMember(group, member[max(len(member)-uuidLength, 0):])}
 }
 
 // connectionMembers has the group members that have joined, committed or sent a heartbeat on one connection.
@@ -50,7 +41,6 @@ func (s *Server) noteConnection(who *Session, group, member string) {
 	if _, known := x.keys[key]; known {
 		return
 	}
-	s.cutMembers.forget(group, member)
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	if x.keys == nil {
@@ -60,42 +50,6 @@ func (s *Server) noteConnection(who *Session, group, member string) {
 		x.keys = map[memberKey]struct{}{}
 	}
 	x.keys[key] = struct{}{}
-}
-
-// cutMembers has the times at which injected faults have closed the connections of members, until they use another.
-type cutMembers struct {
-	mu sync.Mutex
-	at map[memberKey]time.Time
-}
-
-// add must run on the goroutine of the connection's handlers.
-func (x *cutMembers) add(who *Session, now time.Time) {
-	x.mu.Lock()
-	defer x.mu.Unlock()
-	if x.at == nil || len(x.at) >= maxConnectionMembers {
-		x.at = map[memberKey]time.Time{}
-	}
-	for key := range who.members.keys {
-		x.at[key] = now
-	}
-}
-
-func (x *cutMembers) forget(group, member string) {
-	x.mu.Lock()
-	defer x.mu.Unlock()
-	for _, key := range keysOfMember(group, member) {
-		delete(x.at, key)
-	}
-}
-
-// WasCut reports whether an injected fault has just closed a member's connection, and it has used none since.
-func (s *Server) WasCut(groupID, member string) bool {
-	s.cutMembers.mu.Lock()
-	defer s.cutMembers.mu.Unlock()
-	keys := keysOfMember(groupID, member)
-	return slices.ContainsFunc(keys[:], func(key memberKey) bool {
-		return s.Now().Sub(s.cutMembers.at[key]) < group.ReconnectMs*time.Millisecond
-	})
 }
 
 // ConnectedMembers returns a function that reports whether a member of a group has joined, committed or sent a
@@ -116,7 +70,7 @@ func ConnectedMembers(servers []*Server) func(group, member string) bool {
 		}
 	}
 	return func(group, member string) bool {
-		keys := keysOfMember(group, member)
-		return open[keys[0]] || open[keys[1]]
+		return open[keyOfMember(group, member)] ||
+			open[keyOfMember(group, member[max(len(member)-uuidLength, 0):])]
 	}
 }

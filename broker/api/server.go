@@ -130,7 +130,6 @@ type Server struct {
 	fetchOps      bySize // not global: channels and timers cannot leave a synctest bubble
 	// memberSessions has a *Session for each open connection that group members use.
 	memberSessions sync.Map
-	cutMembers     cutMembers
 }
 
 // Controller sends requests to the active controller, which may be on another node.

@@ -97,6 +97,9 @@ func (f *Fault) Fire(ctx context.Context) (disconnect bool) {
 	}
 }
 
+// IsLasting reports whether the fault stays until it is removed.
+func (f *Fault) IsLasting() bool { return f.spec.Times == Always }
+
 // IsRemoved reports whether the fault was removed from its Set.
 func (f *Fault) IsRemoved() bool {
 	select {

@@ -41,8 +41,10 @@ type Tracker struct {
 	generation atomic.Int64 // increases when a reset begins and ends, so it is odd during one
 
 	mu          sync.Mutex
-	conns       map[*Conn]bool // that have positions
-	closed      int            // positions of the closed ones
+	conns       map[*Conn]bool     // that have positions
+	open        map[*Conn]bool     // all that are identified
+	faults      map[string]faulted // by client id
+	closed      int                // positions of the closed ones
 	logs        map[Partition]*history
 	survivors   map[member]bool // of the last reset
 	clientOf    map[member]string
@@ -139,6 +141,7 @@ func (t *Tracker) Identify(c *Conn, clientID []byte, broker int32, peer interfac
 	defer t.mu.Unlock()
 	if !c.isKnown {
 		c.isKnown, c.since, c.broker, c.peer = true, t.Generation(), broker, peer
+		put(&t.open, c, true)
 	}
 	if c.client != string(clientID) {
 		c.client = string(clientID)
@@ -152,6 +155,7 @@ func (t *Tracker) Closed(c *Conn) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	c.isClosed, c.peer = true, nil
+	delete(t.open, c)
 	if t.closed += len(c.positions); len(c.positions) == 0 || t.closed > maxEntries/10 {
 		delete(t.conns, c)
 	}

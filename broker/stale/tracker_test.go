@@ -188,3 +188,26 @@ func TestResetInterruptsRequests(t *testing.T) {
 		t.Error("exactly the requests that overlap the reset must be interrupted")
 	}
 }
+
+func TestWhoReconnectsAfterAFault(t *testing.T) {
+	var tracker Tracker
+	now, member, other := time.Unix(1e9, 0), &Conn{}, &Conn{}
+	check := func(step string, since time.Time, want bool) {
+		t.Helper()
+		if got := tracker.IsReconnecting("g", "m", since); got != want {
+			t.Errorf("%s: got %t", step, got)
+		}
+	}
+	tracker.Identify(member, []byte("a"), 1, nil)
+	tracker.Member(member, "g", "m")
+	tracker.Closed(member)
+	tracker.Faulted("b", false, now)
+	check("another client's fault", now, false)
+	tracker.Faulted("a", false, now)
+	check("a single fault", now, true)
+	check("an earlier fault", now.Add(time.Second), false)
+	tracker.Faulted("a", true, now)
+	check("a lasting fault of a closed client", now, false)
+	tracker.Identify(other, []byte("a"), 1, nil)
+	check("a lasting fault of a running client", now, true)
+}

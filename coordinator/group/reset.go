@@ -20,7 +20,7 @@ const maxDropped = 10_000
 // members if connected is nil. The other members rebalance. The reply is as for Reset.
 //
 // A member without a connection may be reconnecting: shortly after the election of a coordinator, or if
-// wasCut, which may be nil, reports that the broker has closed it. Its session then ends within ReconnectMs,
+// wasCut, which may be nil, reports that an injected fault has hit its client. Its session then ends within ReconnectMs,
 // unless it sends a heartbeat.
 func (m *Machine) DropMembers(
 	now int64, t coordinator.Token, connected, wasCut func(group, member string) bool,

@@ -20,6 +20,7 @@ import (
 	"weir/config"
 	"weir/controller"
 	"weir/controller/raft"
+	"weir/coordinator/group"
 	"weir/protocol"
 )
 
@@ -129,9 +130,11 @@ func (n *Node) resetGroups(ctx context.Context, all []*Node, allMembers bool) er
 		}
 		connected = api.ConnectedMembers(servers)
 	}
+	since := n.serving.api.Now().Add(-group.ReconnectMs * time.Millisecond)
+	wasCut := func(groupID, member string) bool { return n.cfg.Stale.IsReconnecting(groupID, member, since) }
 	shareGroups := coordinators.SurvivingShares{}
 	for _, x := range all {
-		if err := x.serving.groups.DropMembers(ctx, connected, x.serving.api.WasCut); err != nil {
+		if err := x.serving.groups.DropMembers(ctx, connected, wasCut); err != nil {
 			return err
 		}
 		members, err := x.listMembers(ctx)

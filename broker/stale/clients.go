@@ -1,0 +1,47 @@
+package stale
+
+import (
+	"iter"
+	"time"
+)
+
+// faulted is the last injected fault that can make a client reconnect.
+type faulted struct {
+	at        time.Time
+	isLasting bool
+}
+
+// openConns iterates over the open connections of a client id.
+func (t *Tracker) openConns(client string) iter.Seq[*Conn] {
+	return func(yield func(*Conn) bool) {
+		for c := range t.open {
+			if c.client == client && c.isOpen() && !yield(c) {
+				return
+			}
+		}
+	}
+}
+
+// Faulted records that an injected fault has failed a client's request, or has closed its connection.
+func (t *Tracker) Faulted(client string, isLasting bool, now time.Time) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	put(&t.faults, client, faulted{now, isLasting})
+}
+
+// IsReconnecting reports whether a member without a connection may still be running, because a fault has hit
+// its client id since a time. Clients find their coordinator again only for their next heartbeat. A lasting
+// fault can also have kept a closed consumer from leaving its group, so then the client needs an open connection.
+func (t *Tracker) IsReconnecting(group, id string, since time.Time) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	client, isKnown := t.clientOf[memberOf(group, id)]
+	f := t.faults[client]
+	if !isKnown || f.at.Before(since) {
+		return false
+	}
+	for range t.openConns(client) {
+		return true
+	}
+	return !f.isLasting
+}
