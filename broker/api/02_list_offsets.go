@@ -52,6 +52,9 @@ const listPatience = 8 * time.Second
 func listOffsets(server *Server, call *Call, q *kmsg.ListOffsetsRequest) (Response, error) {
 	resp := q.ResponseKind().(*kmsg.ListOffsetsResponse)
 	img := server.Image()
+	if err := server.onListOffsets(call, img, q); err != nil {
+		return nil, err
+	}
 	deadline := server.Now().Add(listPatience)
 	unknown := q.IsolationLevel != 0 && q.IsolationLevel != 1
 	twice := mergeListedPartitions(q)

@@ -1,13 +1,35 @@
 package api
 
 import (
+	"fmt"
 	"maps"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/controller"
 	"weir/protocol"
 )
+
+// errOldMetadata closes a connection quietly, like an injected fault.
+var errOldMetadata = fmt.Errorf("%w, so that the client refreshes its metadata from before a reset", ErrInjected)
+
+// onListOffsets closes the connection of a client that must refresh its metadata, if it asks for a partition that
+// a reset has removed. aiokafka repeats that request without a refresh, and sends no Fetch meanwhile.
+func (s *Server) onListOffsets(c *Call, img *controller.Image, q *kmsg.ListOffsetsRequest) error {
+	conn := c.Session.hooks.tracked
+	if !conn.HasStale() {
+		return nil
+	}
+	for _, t := range q.Topics {
+		for _, p := range t.Partitions {
+			if topic := img.Topic(t.Topic); topic != nil && topic.Partition(p.Partition) == nil && conn.MustRefresh() {
+				return errOldMetadata
+			}
+		}
+	}
+	return nil
+}
 
 // trackAssignment follows the leader of a classic group through its successful requests. It changes a
 // heartbeat's response if the leader must assign the partitions again: see stale.Tracker.MustRejoin.

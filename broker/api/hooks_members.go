@@ -37,7 +37,7 @@ func (s *Server) onMember(c *Call, group, member string, joins bool) {
 		s.Observer.Member(h.observed, c.Received, group, member, joins)
 	}
 	if h.tracked != nil {
-		s.Stale.Member(h.tracked, group, member)
+		s.Stale.Member(h.tracked, group, member, joins, c.Received)
 	}
 	s.noteSubscription(c, group, member, joins)
 }

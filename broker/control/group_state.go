@@ -24,6 +24,7 @@ type Group struct {
 	Partitions []Position `json:"partitions"`
 
 	missing    []string                 // subscribed topics that do not exist
+	removed    []topicPartition         // assigned partitions that their topic no longer has
 	offsets    map[topicPartition]int64 // committed
 	remembered []string                 // topics that count although no member has them
 }
@@ -189,6 +190,9 @@ func (c *Control) describeGroup(ctx context.Context, v view, name string, in sco
 	for _, m := range g.Members {
 		for _, tp := range m.assigned {
 			owners[tp] = m.ID
+			if t := v.Topic(tp.topic); t != nil && t.Partition(tp.partition) == nil {
+				g.removed = append(g.removed, tp)
+			}
 		}
 	}
 	for _, topic := range c.topicsOf(v, g, in) {

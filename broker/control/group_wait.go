@@ -34,6 +34,9 @@ func (c *Control) WaitPositionsIn(ctx context.Context, group string, members int
 		if i := slices.IndexFunc(g.Partitions, func(p Position) bool { return p.MemberID == "" }); i >= 0 {
 			return notYet("%s-%d is not assigned", g.Partitions[i].Topic, g.Partitions[i].Partition)
 		}
+		if len(g.removed) > 0 {
+			return notYet("it must rebalance, because %s-%d no longer exists", g.removed[0].topic, g.removed[0].partition)
+		}
 		i := slices.IndexFunc(g.Partitions, func(p Position) bool { return !p.hasValidOffset })
 		switch {
 		case i < 0:

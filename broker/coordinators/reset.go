@@ -39,6 +39,15 @@ func (g *Groups) DropMembers(ctx context.Context, connected, wasCut func(group, 
 	return resetAll(ctx, g.Partitions(), g.Do, op, nil)
 }
 
+// ClassicAssignments returns the assignments of the stable classic groups.
+func (g *Groups) ClassicAssignments(ctx context.Context) (all []group.ClassicAssignment, err error) {
+	err = resetAll(ctx, g.Partitions(), g.Do, (*group.Machine).ClassicAssignments, func(reply any) bool {
+		all = append(all, reply.([]group.ClassicAssignment)...)
+		return true
+	})
+	return all, err
+}
+
 // SurvivingShares has the share groups that remain after a reset, with their initialized partitions.
 type SurvivingShares map[string]assignor.Assignment
 

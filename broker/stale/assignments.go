@@ -6,7 +6,7 @@ import "maps"
 // partitions, which clients would notice only at their periodic metadata refresh, minutes later.
 type assignment struct {
 	leader      member
-	conn        *Conn            // on which the leader has joined
+	conn        *Conn            // on which the leader has joined; nil if that was before the tracker began
 	partitions  map[string]int32 // how many it has seen of each subscribed topic; nil until it has assigned them
 	topics      []string
 	isOld       bool               // the group's consumers are from before the last reset
@@ -29,6 +29,9 @@ func (t *Tracker) Leads(c *Conn, group, id string, topics []string) {
 		put(&t.assignments, groupOf(group), a)
 	}
 	a.leader, a.conn, a.topics, a.partitions = memberOf(group, id), c, topics, nil
+	for other := range t.openConns(c.client) { // a member that was removed joins with a new id
+		a.isOld = a.isOld || t.isOld(other)
+	}
 }
 
 // Assigned records the leader's assignment: for each topic, one more than its highest partition. If the leader
@@ -42,10 +45,8 @@ func (t *Tracker) Assigned(c *Conn, group, id string, partitions map[string]int3
 	}
 	maps.DeleteFunc(a.rejoins, func(topic string, r rejoins) bool { return partitions[topic] == r.partitions })
 	if a.isRejoining && len(a.rejoins) > 0 {
-		for other := range t.conns {
-			if other.client == c.client {
-				other.mustRefresh.Store(true)
-			}
+		for other := range t.openConns(c.client) {
+			other.mustRefresh.Store(true)
 		}
 	}
 	a.partitions, a.isRejoining = partitions, false
@@ -75,13 +76,26 @@ func (t *Tracker) MustRejoin(group, id string, partitions func(topic string) int
 	return mustRejoin
 }
 
-// MustRefresh reports once that a Fetch must fail, so that its client refreshes the metadata.
+// MustRefresh reports once that a Fetch or ListOffsets must fail, so that its client refreshes the metadata.
 func (c *Conn) MustRefresh() bool { return c.mustRefresh.Load() && c.mustRefresh.Swap(false) }
 
-// markAssignments forgets the groups whose leader has ended.
-func (t *Tracker) markAssignments() {
+// Assignment is the assignment of a stable classic group at a reset.
+type Assignment struct {
+	Group, Leader string
+	Topics        []string
+	Partitions    map[string]int32 // as for Tracker.Assigned
+}
+
+// markAssignments adds the groups that have not rebalanced since the process started, and forgets those whose
+// leader has ended.
+func (t *Tracker) markAssignments(stable []Assignment) {
+	for _, x := range stable {
+		if t.assignments[groupOf(x.Group)] == nil {
+			put(&t.assignments, groupOf(x.Group), &assignment{leader: memberOf(x.Group, x.Leader), topics: x.Topics, partitions: x.Partitions})
+		}
+	}
 	maps.DeleteFunc(t.assignments, func(_ group, a *assignment) bool {
 		a.isOld, a.rejoins = true, nil
-		return !t.survivors[a.leader] && !a.conn.isOpen()
+		return !t.survivors[a.leader] && (a.conn == nil || !a.conn.isOpen())
 	})
 }

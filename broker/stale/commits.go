@@ -47,12 +47,15 @@ type Commit struct {
 	At        time.Time
 }
 
-// Member records that a group member uses a connection.
-func (t *Tracker) Member(c *Conn, group, id string) {
+// Member records that a group member uses a connection, and whether it joins the group.
+func (t *Tracker) Member(c *Conn, group, id string, joins bool, now time.Time) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	c.member = memberOf(group, id)
 	put(&t.clientOf, c.member, c.client)
+	if joins {
+		c.joined = now
+	}
 }
 
 // startAt records that a member has asked for its group's offset, as it does when it gets a partition.
@@ -66,7 +69,8 @@ func (t *Tracker) startAt(key committer, offset int64) {
 func (t *Tracker) Committed(c *Conn, group string, id Partition, offset int64, now time.Time) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.recentOf(c, id).ask(asked{groupOf(group), offset, now, c.member != 0})
+	isRebalancing := t.survivors[c.member] && offset < 0 && now.Sub(c.joined) < lookupWithin
+	t.recentOf(c, id).ask(asked{groupOf(group), offset, now, c.member != 0, isRebalancing})
 	if c.member != 0 {
 		t.startAt(committer{c.member, id}, offset)
 	}

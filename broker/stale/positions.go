@@ -175,15 +175,19 @@ func (t *Tracker) OutOfRange(c *Conn, id Partition, now time.Time) {
 
 // Listed records a result of ListOffsets, and returns the offset to respond with. A consumer that replaces a
 // stale position with the end of the log gets the end as of the reset: it must not lose records because it
-// was busy then.
+// was busy then. So does a member from before the reset that rebalances without a committed offset.
 func (t *Tracker) Listed(c *Conn, id Partition, isLatest bool, offset int64, now time.Time) int64 {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	c.hasListed = true
-	if r := t.recent[readerKey{c.client, id}]; r != nil {
-		r.list(offset)
-	}
 	h := t.logs[id]
+	if r := t.recent[readerKey{c.client, id}]; r != nil && r.list(offset, isLatest, now) {
+		newEnd := int64(0) // of a partition that a test has created
+		if h != nil {
+			newEnd = h.NewEnd
+		}
+		offset = min(offset, newEnd)
+	}
 	if h == nil || offset < 0 {
 		return offset
 	}

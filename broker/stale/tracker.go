@@ -25,8 +25,9 @@ type Log struct {
 
 // Reset describes a reset that has emptied the logs.
 type Reset struct {
-	Logs    map[Partition]Log // the partitions that existed before it, or that it has created
-	Members []Member          // those that have survived it
+	Logs        map[Partition]Log // the partitions that existed before it, or that it has created
+	Members     []Member          // those that have survived it
+	Assignments []Assignment
 	// The lowest leader epoch of a new partition, before and after it. Epochs below NewFloor belong to old logs.
 	OldFloor, NewFloor int32
 }
@@ -107,6 +108,7 @@ type Conn struct {
 	broker                       int32
 	peer                         interface{ HasClosed() bool } // may be nil
 	member                       member                        // the last one that has used it, or 0
+	joined                       time.Time                     // when that member last joined
 	isKnown, isClosed, hasListed bool
 	since                        int64 // the generation of its first request
 	positions                    map[Partition]*position
@@ -198,7 +200,7 @@ func (t *Tracker) End(r *Reset) {
 	}
 	t.countConsumers(r.Members)
 	t.markPositions()
-	t.markAssignments()
+	t.markAssignments(r.Assignments)
 }
 
 // extend returns the history of a partition, one of whose old logs has reached an offset.

@@ -44,7 +44,7 @@ func play(t *testing.T, story string) {
 		switch operation, member, _ := strings.Cut(words[1], ":"); operation {
 		case "join":
 			members = append(members, Member{"g", member})
-			tracker.Member(c, "g", member)
+			tracker.Member(c, "g", member, true, now)
 		case "fetch": // at an offset, and perhaps up to another one
 			if got = tracker.Fetch(c, id, n[0], now); !got && n[1] > 0 {
 				tracker.Deliver(c, id, n[1], tracker.Generation())
@@ -130,6 +130,10 @@ func TestStories(t *testing.T) {
 		"position at a former leader":         member + "a0 commit:m 3; a0 commit:m 3; a2' fetch 3; reset; a2' fetch 0 3; a0 commit:m 3",
 		"member gets the partition again":     member + "a3 fetch 0 3; reset; a0 committed -1; a3 fetch 0 3; a0 commit:m 3",
 		"rejoin after a deletion":             member + "a0 missing:m 3; a0 missing:m 3; a0 committed -1; reset; a1 fetch 0 3; a0 commit:m 3",
+		"rebalance without an offset":         member + "reset; a1 fetch 0; a0 join:m; a0 committed -1; a1 latest 5!; a1 latest 5",
+		"rebalance with an offset":            member + "reset; a1 fetch 0; a0 join:m; a0 committed 2; a1 latest 5",
+		"new member at the end":               member + "reset; a2 join:n; a2 committed -1; a3 latest 5",
+		"member measures its lag":             member + "pause; pause; pause; pause; pause; reset; a0 committed -1; a1 latest 5",
 		"member has rejoined":                 member + "reset; a0 join:n; a0 commit:n 3!",
 
 		"late commit":         member + "reset; a0 commit:m 3!; a2 commit:m 3!; a1 fetch 0 2; a0 commit:m 3!; a0 commit:m 2",
@@ -199,7 +203,7 @@ func TestWhoReconnectsAfterAFault(t *testing.T) {
 		}
 	}
 	tracker.Identify(member, []byte("a"), 1, nil)
-	tracker.Member(member, "g", "m")
+	tracker.Member(member, "g", "m", true, now)
 	tracker.Closed(member)
 	tracker.Faulted("b", false, now)
 	check("another client's fault", now, false)

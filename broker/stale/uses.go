@@ -55,6 +55,8 @@ type asked struct {
 	offset    int64
 	at        time.Time
 	willStart bool // it is a member, or has listed offsets since, as a consumer does if the group has no offset
+	// A member from before the reset has just rejoined, and the reset has removed its offset.
+	isRebalancing bool
 }
 
 func (t *Tracker) recentOf(c *Conn, id Partition) *recent {
@@ -78,11 +80,16 @@ func (r *recent) ask(a asked) {
 	r.asked = appendRecent(r.asked, a, func(other asked) bool { return other.group == a.group })
 }
 
-func (r *recent) list(offset int64) {
+// list records a result of ListOffsets. It reports once that the latest offset replaces one that a reset has removed.
+func (r *recent) list(offset int64, isLatest bool, now time.Time) (replacesRemoved bool) {
 	r.listed = offset
 	for i := range r.asked {
-		r.asked[i].willStart = true
+		a := &r.asked[i]
+		if a.willStart = true; isLatest && a.isRebalancing {
+			replacesRemoved, a.isRebalancing = replacesRemoved || now.Sub(a.at) < lookupWithin, false
+		}
 	}
+	return replacesRemoved
 }
 
 // add records a connection's first position. It continues the use of a position that its consumer has left,

@@ -183,6 +183,38 @@ func (s shareStep) surviveReset() {
 	}
 }
 
+// ClassicAssignment summarizes what the leader of a stable classic group of consumers has assigned.
+type ClassicAssignment struct {
+	Group, Leader string
+	Topics        []string         // subscribed
+	Partitions    map[string]int32 // for each topic, one more than its highest assigned partition
+}
+
+// ClassicAssignments replies with a []ClassicAssignment.
+func (m *Machine) ClassicAssignments(now int64, t coordinator.Token) coordinator.Effects {
+	s := m.startStep(now)
+	var all []ClassicAssignment
+	for _, id := range m.groupIDs() {
+		c := m.groups[id].classic
+		if c == nil || c.state != stateStable || !c.topicsKnown {
+			continue
+		}
+		x := ClassicAssignment{id, c.leader, slices.Clone(c.topics), map[string]int32{}}
+		for _, member := range c.members {
+			assignment, ok := decodeAssignment(member.assignment)
+			for i := 0; ok && i < len(assignment.Topics); i++ {
+				topic := &assignment.Topics[i]
+				for _, p := range topic.Partitions {
+					x.Partitions[topic.Topic] = max(x.Partitions[topic.Topic], p+1)
+				}
+			}
+		}
+		all = append(all, x)
+	}
+	s.reply(t, all)
+	return s.effects
+}
+
 // InitializedShares returns the initialized partitions of each share group. The reply is a
 // map[string]assignor.Assignment.
 func (m *Machine) InitializedShares(now int64, t coordinator.Token) coordinator.Effects {

@@ -137,11 +137,9 @@ func (n *Node) resetGroups(ctx context.Context, all []*Node, allMembers bool) er
 		if err := x.serving.groups.DropMembers(ctx, connected, wasCut); err != nil {
 			return err
 		}
-		members, err := x.listMembers(ctx)
-		if err != nil {
+		if err := x.describeSurvivors(ctx, done); err != nil {
 			return err
 		}
-		done.Members = append(done.Members, members...)
 		if err := x.serving.groups.Reset(ctx, shareGroups); err != nil {
 			return err
 		}

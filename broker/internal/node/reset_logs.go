@@ -10,8 +10,8 @@ import (
 	"weir/controller"
 )
 
-// listMembers returns the members of the broker's groups, including those that may still reconnect.
-func (n *Node) listMembers(ctx context.Context) ([]stale.Member, error) {
+// describeSurvivors adds the members of the broker's groups, including those that may still reconnect, and their assignments.
+func (n *Node) describeSurvivors(ctx context.Context, r *stale.Reset) error {
 	var mu sync.Mutex // the coordinator's partitions run concurrently
 	var members []stale.Member
 	keep := func(group, id string) bool {
@@ -21,9 +21,14 @@ func (n *Node) listMembers(ctx context.Context) ([]stale.Member, error) {
 		return true
 	}
 	if err := n.serving.groups.DropMembers(ctx, keep, nil); err != nil {
-		return nil, err
+		return err
 	}
-	return members, nil
+	r.Members = append(r.Members, members...)
+	assignments, err := n.serving.groups.ClassicAssignments(ctx)
+	for _, a := range assignments {
+		r.Assignments = append(r.Assignments, stale.Assignment(a))
+	}
+	return err
 }
 
 // clientPartitions iterates over the partitions that a reset empties.
