@@ -1,7 +1,7 @@
 package api
 
 import (
-	"fmt"
+	"errors"
 	"maps"
 	"slices"
 
@@ -11,8 +11,8 @@ import (
 	"weir/protocol"
 )
 
-// errOldMetadata closes a connection quietly, like an injected fault.
-var errOldMetadata = fmt.Errorf("%w, so that the client refreshes its metadata from before a reset", ErrInjected)
+// ErrOldMetadata closes a connection, after the responses to its earlier requests.
+var ErrOldMetadata = errors.New("the client must refresh its metadata, which is from before a reset")
 
 // onListOffsets closes the connection of a client that must refresh its metadata, if it asks for a partition that
 // a reset has removed. aiokafka repeats that request without a refresh, and sends no Fetch meanwhile.
@@ -24,7 +24,7 @@ func (s *Server) onListOffsets(c *Call, img *controller.Image, q *kmsg.ListOffse
 	for _, t := range q.Topics {
 		for _, p := range t.Partitions {
 			if topic := img.Topic(t.Topic); topic != nil && topic.Partition(p.Partition) == nil && conn.MustRefresh() {
-				return errOldMetadata
+				return ErrOldMetadata
 			}
 		}
 	}

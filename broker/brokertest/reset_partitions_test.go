@@ -1,7 +1,11 @@
 package brokertest
 
 import (
+	"context"
+	"errors"
+	"io"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -80,4 +84,38 @@ func TestResetChangesTheNumberOfPartitions(t *testing.T) {
 	leader.assign(0)
 	want("fetch after a correct assignment", reader.fetch(0), protocol.None)
 	want("heartbeat after a correct assignment", leader.heartbeat(), protocol.None)
+}
+
+// The group does not rebalance after the restart, so only its coordinator knows the assignment.
+func TestRemovedPartitionAfterARestart(t *testing.T) {
+	t.Parallel()
+	data := Set("log.dirs", t.TempDir())
+	b := Start(t, data)
+	Control(t, b).CreateTopic(Topic{Name: "a", Partitions: 2})
+	leader := &classicLeader{plainConn: dialPlain(t, b)}
+	leader.assign(0, 1)
+	if err := b.Close(); err != nil {
+		t.Fatal(err)
+	}
+	b = Start(t, data)
+	leader.plainConn = dialPlain(t, b)
+	testwait.Condition(t, "the coordinator has loaded the group", func() bool { return leader.commit(0) == protocol.None })
+	Reset(t, b)
+	kafka := Control(t, b)
+	kafka.CreateTopic(Topic{Name: "a", Partitions: 1})
+	leader.commit(0)
+	ctx, cancel := context.WithTimeout(t.Context(), 200*time.Millisecond) // the wait must not succeed
+	defer cancel()
+	if _, err := kafka.API.WaitPositions(ctx, "g", 1); err == nil {
+		t.Error("the group has its positions, although it is about to rebalance")
+	}
+	if got := leader.heartbeat(); got != protocol.RebalanceInProgress {
+		t.Fatalf("the heartbeat got %v", got)
+	}
+	leader.assign(0, 1)
+	leader.send(&kmsg.ListOffsetsRequest{Version: 1, ReplicaID: -1, Topics: []kmsg.ListOffsetsRequestTopic{{
+		Topic: "a", Partitions: []kmsg.ListOffsetsRequestTopicPartition{{Partition: 1, Timestamp: -1}}}}})
+	if _, err := leader.Read(make([]byte, 1)); !errors.Is(err, io.EOF) {
+		t.Errorf("the connection of a client with old metadata is not closed: %v", err)
+	}
 }

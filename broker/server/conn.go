@@ -146,7 +146,7 @@ func (c *conn) serve(begin func() bool) (again bool) {
 func answersBefore(err error) bool {
 	var refusal *loginError
 	return errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) ||
-		errors.Is(err, protocol.ErrMalformed) || errors.Is(err, api.ErrInjected) ||
+		errors.Is(err, protocol.ErrMalformed) || errors.Is(err, api.ErrInjected) || errors.Is(err, api.ErrOldMetadata) ||
 		errors.Is(err, errExpired) || errors.Is(err, budget.ErrTooLarge) || errors.As(err, &refusal)
 }
 
