@@ -106,8 +106,11 @@ func (t *removedTopic) record(name string) Record {
 // keepLeaders gives new partitions the leaders that they had before the reset, if those can lead.
 // A consumer then stays on the connection that knows its position in the old log.
 func (t *removedTopic) keepLeaders(img *Image, partitions []*PartitionRecord) {
-	for i, p := range partitions[:min(len(partitions), len(t.leaders))] {
-		leader := t.leaders[i]
+	for i, p := range partitions {
+		if int(p.PartitionID) >= len(t.leaders) {
+			break
+		}
+		leader := t.leaders[p.PartitionID]
 		if leader == p.Leader || len(img.activeOf([]int32{leader})) == 0 {
 			continue
 		}
@@ -192,6 +195,9 @@ func (m *Image) rememberTopics(s *resetState, removed []*Topic, room int) (recor
 			if n < maxRemovedLeaders {
 				next.leaders = append(next.leaders, p.Leader)
 			}
+		}
+		if len(was.leaders) > len(next.leaders) { // a client can create the topic before the test adds its partitions
+			next.leaders = append(next.leaders, was.leaders[len(next.leaders):]...)
 		}
 		tiered, wasTiered := m.Config(ResetConfig, t.Name)[tieredKey]
 		if wasTiered {

@@ -161,3 +161,21 @@ func TestResetHidesEarlierLosses(t *testing.T) {
 		}
 	}
 }
+
+func TestAddedPartitionsKeepTheirLeaders(t *testing.T) {
+	w := three(t)
+	leaders := func() (all []int32) {
+		for _, p := range w.m.Topic("a").Partitions {
+			all = append(all, p.Leader)
+		}
+		return all
+	}
+	w.reset(topic("a", 8, 1))
+	want := leaders()
+	w.reset(topic("a", 1, 1))
+	w.reset(topic("a", 1, 1))
+	w.handle(&kmsg.CreatePartitionsRequest{Topics: []kmsg.CreatePartitionsRequestTopic{{Topic: "a", Count: 8}}})
+	if got := leaders(); !slices.Equal(got, want) {
+		t.Errorf("the leaders are %v, and were %v", got, want)
+	}
+}

@@ -110,7 +110,11 @@ func (c *Controller) addPartitions(
 		return nil, o
 	}
 	if q.Assignment == nil {
-		return placeNew(in, newPlacer(in), topic.ID, have, more, factor)
+		records, o := placeNew(in, newPlacer(in), topic.ID, have, more, factor)
+		if was, _ := in.Image.removedTopic(topic.Name); was.id == topic.ID {
+			was.keepLeaders(in.Image, records)
+		}
+		return records, o
 	}
 	var records []*PartitionRecord
 	for i, assignment := range q.Assignment {
