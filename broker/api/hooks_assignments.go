@@ -64,15 +64,22 @@ func (h hooks) trackAssignment(request kmsg.Request, response Response) {
 			h.s.Stale.Assigned(h.tracked, q.Group, q.MemberID, partitions)
 		}
 	case *kmsg.HeartbeatResponse:
-		q, img := request.(*kmsg.HeartbeatRequest), h.s.Image()
-		partitions := func(topic string) int32 {
-			if t := img.Topic(topic); t != nil {
-				return int32(len(t.Partitions))
-			}
-			return 0
-		}
-		if h.s.Stale.MustRejoin(q.Group, q.MemberID, partitions) {
+		q := request.(*kmsg.HeartbeatRequest)
+		if h.s.Stale.MustRejoin(q.Group, q.MemberID, h.s.countPartitions) {
 			resp.ErrorCode = int16(protocol.RebalanceInProgress) // a leader's join begins one
 		}
 	}
+}
+
+// WillRebalance reports whether a group is about to rebalance, because a reset has changed its partitions.
+func (s *Server) WillRebalance(group string) bool {
+	return s.Stale.IsEnabled() && s.Stale.WillRebalance(group, s.countPartitions)
+}
+
+// countPartitions returns 0 for a missing topic.
+func (s *Server) countPartitions(topic string) int32 {
+	if t := s.Image().Topic(topic); t != nil {
+		return int32(len(t.Partitions))
+	}
+	return 0
 }

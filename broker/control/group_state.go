@@ -23,10 +23,10 @@ type Group struct {
 	Members    []Member   `json:"members"`
 	Partitions []Position `json:"partitions"`
 
-	missing    []string                 // subscribed topics that do not exist
-	removed    []topicPartition         // assigned partitions that their topic no longer has
-	offsets    map[topicPartition]int64 // committed
-	remembered []string                 // topics that count although no member has them
+	missing       []string                 // subscribed topics that do not exist
+	willRebalance bool                     // see api.Server.WillRebalance
+	offsets       map[topicPartition]int64 // committed
+	remembered    []string                 // topics that count although no member has them
 }
 
 // Member is a member of a group.
@@ -182,17 +182,16 @@ func shareOffsets(ctx context.Context, s *api.Server, name string) (map[topicPar
 // describeGroup returns a group with the Partitions of the topics in a scope. It reads the logs after
 // the offsets, so a group never seems to be further than it is.
 func (c *Control) describeGroup(ctx context.Context, v view, name string, in scope) (*Group, error) {
+	willRebalance := v.server.WillRebalance(name) // first, because the members are from before or after that
 	g, err := c.readGroup(ctx, v, name)
 	if err != nil {
 		return nil, err
 	}
+	g.willRebalance = willRebalance
 	owners := map[topicPartition]string{}
 	for _, m := range g.Members {
 		for _, tp := range m.assigned {
 			owners[tp] = m.ID
-			if t := v.Topic(tp.topic); t != nil && t.Partition(tp.partition) == nil {
-				g.removed = append(g.removed, tp)
-			}
 		}
 	}
 	for _, topic := range c.topicsOf(v, g, in) {

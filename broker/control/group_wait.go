@@ -34,8 +34,8 @@ func (c *Control) WaitPositionsIn(ctx context.Context, group string, members int
 		if i := slices.IndexFunc(g.Partitions, func(p Position) bool { return p.MemberID == "" }); i >= 0 {
 			return notYet("%s-%d is not assigned", g.Partitions[i].Topic, g.Partitions[i].Partition)
 		}
-		if len(g.removed) > 0 {
-			return notYet("it must rebalance, because %s-%d no longer exists", g.removed[0].topic, g.removed[0].partition)
+		if g.willRebalance {
+			return notYet("it must rebalance, because a reset has changed the number of a topic's partitions")
 		}
 		i := slices.IndexFunc(g.Partitions, func(p Position) bool { return !p.hasValidOffset })
 		switch {

@@ -1,6 +1,9 @@
 package stale
 
-import "maps"
+import (
+	"iter"
+	"maps"
+)
 
 // assignment is what the leader of a classic group has assigned. A reset can change a topic's number of
 // partitions, which clients would notice only at their periodic metadata refresh, minutes later.
@@ -14,7 +17,8 @@ type assignment struct {
 	isRejoining bool
 }
 
-// maxRejoins limits the rebalances for one number of partitions, because an assignor may omit some on purpose.
+// maxRejoins limits the rebalances for one number of partitions, because an assignor may omit some on purpose,
+// and franz-go never forgets a partition.
 const maxRejoins = 2
 
 type rejoins struct{ partitions, times int32 }
@@ -59,21 +63,44 @@ func (t *Tracker) MustRejoin(group, id string, partitions func(topic string) int
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	a := t.assignments[groupOf(group)]
-	if a == nil || !a.isOld || a.partitions == nil || a.leader != memberOf(group, id) {
+	if a == nil || !a.isOld || a.leader != memberOf(group, id) {
 		return false
 	}
 	mustRejoin := false
-	for _, topic := range a.topics {
-		n, r := partitions(topic), a.rejoins[topic]
-		if r.partitions != n {
-			r = rejoins{partitions: n}
-		}
-		if n > 0 && n != a.partitions[topic] && r.times < maxRejoins {
-			put(&a.rejoins, topic, rejoins{n, r.times + 1})
-			mustRejoin, a.isRejoining = true, true
-		}
+	for topic, r := range a.outdated(partitions) {
+		put(&a.rejoins, topic, rejoins{r.partitions, r.times + 1})
+		mustRejoin, a.isRejoining = true, true
 	}
 	return mustRejoin
+}
+
+// WillRebalance reports whether MustRejoin is about to make a group rebalance, or has just done so.
+func (t *Tracker) WillRebalance(group string, partitions func(topic string) int32) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	a := t.assignments[groupOf(group)]
+	if a == nil || !a.isOld {
+		return false
+	}
+	for range a.outdated(partitions) {
+		return true
+	}
+	return a.isRejoining
+}
+
+// outdated iterates over the topics for which the leader must rejoin.
+func (a *assignment) outdated(partitions func(topic string) int32) iter.Seq2[string, rejoins] {
+	return func(yield func(string, rejoins) bool) {
+		for _, topic := range a.topics {
+			n, r := partitions(topic), a.rejoins[topic]
+			if r.partitions != n {
+				r = rejoins{partitions: n}
+			}
+			if a.partitions != nil && n > 0 && n != a.partitions[topic] && r.times < maxRejoins && !yield(topic, r) {
+				return
+			}
+		}
+	}
 }
 
 // MustRefresh reports once that a Fetch or ListOffsets must fail, so that its client refreshes the metadata.
@@ -95,7 +122,7 @@ func (t *Tracker) markAssignments(stable []Assignment) {
 		}
 	}
 	maps.DeleteFunc(t.assignments, func(_ group, a *assignment) bool {
-		a.isOld, a.rejoins = true, nil
+		a.isOld = true
 		return !t.survivors[a.leader] && (a.conn == nil || !a.conn.isOpen())
 	})
 }

@@ -195,16 +195,17 @@ func (h *history) isStale(c *Conn, x Commit, r *reader, last *lastCommit, genera
 	}
 	hasResumed := last.stored == generation
 	isBehind := !hasResumed && x.Offset > last.offset // it had not committed this much of the old log
+	isAtLeader := func(p *position) bool {            // otherwise its consumer has left it behind
+		return len(r.current) == 0 || slices.ContainsFunc(r.current, func(now *position) bool { return now.conn.broker == p.conn.broker })
+	}
 	// A position that was already stale when the member last committed is a namesake's, or was left behind.
-	// So is one at a former leader.
 	mayBeOwn := func(p *position) bool {
-		return p.isStale && x.Offset <= p.high && p.conn.isOpen() && p.fetched >= last.stored &&
-			slices.ContainsFunc(r.current, func(now *position) bool { return now.conn.broker == p.conn.broker })
+		return p.isStale && x.Offset <= p.high && p.conn.isOpen() && p.fetched >= last.stored && isAtLeader(p)
 	}
 	switch own := c.positions[x.Partition]; {
 	case x.Offset > delivered, x.Epoch == 0 && isBehind:
 		return true
-	case own != nil:
+	case own != nil && isAtLeader(own):
 		return own.isStale
 	case hasResumed || !slices.ContainsFunc(r.old, mayBeOwn):
 		return false

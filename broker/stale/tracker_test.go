@@ -134,6 +134,7 @@ func TestStories(t *testing.T) {
 		"rebalance with an offset":            member + "reset; a1 fetch 0; a0 join:m; a0 committed 2; a1 latest 5",
 		"new member at the end":               member + "reset; a2 join:n; a2 committed -1; a3 latest 5",
 		"member measures its lag":             member + "pause; pause; pause; pause; pause; reset; a0 committed -1; a1 latest 5",
+		"coordinator is the former leader":    "a1 join:m; a1 fetch 0 3; reset; a2' fetch 0 3; a1 commit:m 3",
 		"member has rejoined":                 member + "reset; a0 join:n; a0 commit:n 3!",
 
 		"late commit":         member + "reset; a0 commit:m 3!; a2 commit:m 3!; a1 fetch 0 2; a0 commit:m 3!; a0 commit:m 2",
