@@ -4,8 +4,6 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
-	"io"
-	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -65,45 +63,13 @@ func slowFranz(t *testing.T, address, reset string, out *os.File) {
 	}()
 }
 
-// ephemeral is a broker whose fixtures have the topic orders.
-type ephemeral struct {
-	Address string `json:"bootstrap_servers"`
-	Reset   string `json:"reset_url"`
-	Control string `json:"control_url"`
-}
-
-func startEphemeral(t *testing.T, more ...string) (b ephemeral) {
+// startEphemeral starts a broker whose fixtures have the empty topic orders.
+func startEphemeral(t *testing.T, more ...string) ephemeral {
 	dir := t.TempDir()
-	binary, err := compat.Binary()
-	if err == nil {
-		err = os.WriteFile(filepath.Join(dir, "topics.jsonl"), []byte(`{"topic":"orders"}`), 0o600)
-	}
-	if err != nil {
+	if err := os.WriteFile(filepath.Join(dir, "topics.jsonl"), []byte(`{"topic":"orders"}`), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	cmd := exec.Command(binary, append([]string{"broker", "--ephemeral", "--fixtures", dir}, more...)...)
-	cmd.Env = append(os.Environ(), "TMPDIR="+t.TempDir())
-	_, _ = cmd.StdinPipe() // the broker ends with its input; only a started command fails here
-	out, _ := cmd.StdoutPipe()
-	compat.Begin(t, cmd)
-	if err := json.NewDecoder(out).Decode(&b); err != nil {
-		t.Fatal(err)
-	}
-	return b
-}
-
-func (b ephemeral) call(t *testing.T, operation, request string) []byte {
-	t.Helper()
-	resp, err := http.Post(b.Control+operation, "application/json", strings.NewReader(request))
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer resp.Body.Close()
-	body, err := io.ReadAll(resp.Body)
-	if err != nil || resp.StatusCode != http.StatusOK {
-		t.Fatalf("%s: %v: %s", operation, err, body)
-	}
-	return body
+	return startWithFixtures(t, dir, more...)
 }
 
 // One consumer lives through 50 tests. Most of them end while it is still busy with their last record.

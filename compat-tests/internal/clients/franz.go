@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 )
 
-type franzGo struct{}
+type franzGo struct{ share bool }
 
 func (franzGo) client(to Target, options ...kgo.Opt) (*kgo.Client, error) {
 	if to.User != "" {
@@ -31,7 +31,11 @@ func (f franzGo) producer(_ testing.TB, to Target) (*Producer, error) {
 }
 
 func (f franzGo) consumer(_ testing.TB, to Target, group, topic string, c *Consumer) error {
-	client, err := f.client(to, kgo.ConsumerGroup(group), kgo.ConsumeTopics(topic))
+	join := kgo.ConsumerGroup
+	if f.share {
+		join = kgo.ShareGroup
+	}
+	client, err := f.client(to, join(group), kgo.ConsumeTopics(topic))
 	if err != nil {
 		return err
 	}
@@ -43,6 +47,12 @@ func (f franzGo) consumer(_ testing.TB, to Target, group, topic string, c *Consu
 		return fetches.Err()
 	})
 	c.commit = client.CommitUncommittedOffsets
+	if f.share {
+		c.commit = func(ctx context.Context) error {
+			client.MarkAcks(kgo.AckAccept)
+			return client.FlushAcks(ctx)
+		}
+	}
 	c.close = func() error {
 		stop()
 		client.Close()

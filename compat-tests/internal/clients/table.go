@@ -1,6 +1,7 @@
 package clients
 
 import (
+	"slices"
 	"testing"
 
 	"weir-compat/internal/packages"
@@ -12,6 +13,8 @@ type Client struct {
 	// Acks is the producer's default. Unless it is -1 (all), a successful Send does not mean that the
 	// records survive their leader. With 0, it does not even mean that the leader has them.
 	Acks int
+	// Share reports whether the consumer joins a share group. Commit then acknowledges its records.
+	Share bool
 
 	short bool // part of the table with -short
 	library
@@ -36,6 +39,21 @@ var table = []Client{
 	{Name: "sarama", Acks: 1, library: saramaGo{}},
 	// It ignores keys when it chooses partitions, and commits only in Commit.
 	{Name: "kafka-go", Acks: 0, library: kafkaGo{}},
+}
+
+// shareTable has the share consumers, which Each leaves out. Where they start is a config of their group.
+var shareTable = []Client{
+	{Name: "franz-go-share", Acks: -1, Share: true, library: franzGo{share: true}},
+	{Name: "confluent-kafka-share", Acks: -1, Share: true, library: python("confluent-kafka-share", packages.ConfluentKafka)},
+}
+
+// All returns the rows of Each, and the share consumers. With -short, it adds only franz-go and its
+// share consumer to the four rows.
+func All() []Client {
+	return slices.DeleteFunc(slices.Concat(table, shareTable), func(c Client) bool {
+		_, isFranzGo := c.library.(franzGo)
+		return testing.Short() && !c.short && !isFranzGo
+	})
 }
 
 // Each runs a subtest for each row, or for four rows with -short. A row is installed when it is first

@@ -1,4 +1,4 @@
-"""The driver of three libraries. Its first argument names one; ../doc.go describes the rest."""
+"""The driver of three libraries. Its first argument is in LIBRARIES; ../doc.go describes the rest."""
 
 import asyncio
 import queue
@@ -24,11 +24,13 @@ class _ConfluentKafka:
             config |= {"security.protocol": "SASL_PLAINTEXT", "sasl.mechanism": "PLAIN"}
             config |= {"sasl.username": user, "sasl.password": password}
         if subscription:
-            config |= {"group.id": subscription[0], "auto.offset.reset": "earliest"}
-            self.client = self.module.Consumer(config)
+            self.client = self.consumer(config | {"group.id": subscription[0]})
             self.client.subscribe(subscription[1:])
         else:
             self.client = self.module.Producer(config)
+
+    def consumer(self, config: dict[str, str]) -> Any:
+        return self.module.Consumer(config | {"auto.offset.reset": "earliest"})
 
     def send(self, topic: str, pairs: list[Pair]) -> None:
         results = []
@@ -57,6 +59,21 @@ class _ConfluentKafka:
     def close(self) -> None:
         if subscription:
             self.client.close()
+
+
+class _ConfluentKafkaShare(_ConfluentKafka):
+    def consumer(self, config: dict[str, str]) -> Any:
+        return self.module.ShareConsumer(config)
+
+    def poll(self) -> Iterator[Record]:
+        records = self.client.poll(0.1)
+        yield from ((r.partition(), r.offset(), r.key(), r.value()) for r in records if not r.error())
+        for error in filter(None, (r.error() for r in records)):
+            raise self.module.KafkaException(error)
+
+    def commit(self) -> None:
+        for error in filter(None, self.client.commit_sync().values()):
+            raise error
 
 
 def _keyword_config() -> dict[str, Any]:
@@ -167,6 +184,7 @@ def _main() -> None:
 
 LIBRARIES: dict[str, type[_ConfluentKafka | _KafkaPython | _AIOKafka]] = {
     "confluent-kafka": _ConfluentKafka,
+    "confluent-kafka-share": _ConfluentKafkaShare,
     "kafka-python": _KafkaPython,
     "aiokafka": _AIOKafka,
 }

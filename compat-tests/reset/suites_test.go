@@ -1,0 +1,183 @@
+package reset
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"os"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	compat "weir-compat"
+	"weir-compat/internal/clients"
+	"weir/testing/testseed"
+)
+
+// No test can break the next one: after any test and a reset, a probe has the same result as on a new
+// broker, although its clients have stayed connected. Each client gets 200 generated tests: four suites
+// of 25 on one broker, and four on three. WEIR_COMPAT_SCRIPT replaces them with one script, such as
+// "delete orders; reset; probe".
+func TestSuites(t *testing.T) {
+	suites, tests := 4, 25
+	if testing.Short() {
+		suites, tests = 1, 4
+	}
+	if v := os.Getenv("X_SUITES"); v != "" { fmt.Sscan(v, &suites, &tests) } // TEMP
+	seeds := testseed.Range(t, suites)
+	// The clients mostly wait, so they all run concurrently, whatever -parallel is.
+	var all sync.WaitGroup
+	defer all.Wait()
+	for _, client := range clients.All() {
+		for _, nodes := range []int{1, 3} {
+			all.Go(func() {
+				t.Run(fmt.Sprintf("%s/nodes=%d", client.Name, nodes), func(t *testing.T) {
+					want := probeNewBroker(t, client, nodes)
+					if script := os.Getenv("WEIR_COMPAT_SCRIPT"); script != "" {
+						for i, script := range strings.Split(script, "|") {
+							t.Run(fmt.Sprint("script=", i), func(t *testing.T) { startSuite(t, client, nodes).run(script, want) })
+						}
+						return
+					}
+					for seed := range seeds {
+						t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
+							startSuite(t, client, nodes).run(generate(seed, nodes, tests), want)
+						})
+					}
+				})
+			})
+		}
+	}
+}
+
+func probeNewBroker(t *testing.T, client clients.Client, nodes int) (want result) {
+	t.Run("new", func(t *testing.T) {
+		got, err := startSuite(t, client, nodes).probe()
+		if err != nil {
+			t.Fatalf("the probe fails on a new broker: %v", err)
+		}
+		want = got
+	})
+	if want == nil {
+		t.Fatal("there is no result to compare with; -run must not exclude the subtest new")
+	}
+	return want
+}
+
+// suite is a broker and its connected clients.
+type suite struct {
+	t      *testing.T
+	broker ephemeral
+	tools  *kgo.Client
+	admin  *kadm.Client
+	limit  time.Duration // for a wait that must succeed
+
+	client    clients.Client
+	producer  *clients.Producer
+	consumers map[string]*clients.Consumer // by topic
+	received  map[string][]clients.Record  // by topic, since the last reset
+
+	history [][]string // the steps and errors of each test, including the probes
+}
+
+func startSuite(t *testing.T, client clients.Client, nodes int) *suite {
+	args := []string{"--nodes", fmt.Sprint(nodes)}
+	for _, config := range []string{
+		fmt.Sprint("default.replication.factor=", nodes),
+		"group.share.heartbeat.interval.ms=500", "group.share.min.heartbeat.interval.ms=500",
+	} {
+		args = append(args, "--set", config)
+	}
+	args = append(args, strings.Fields(os.Getenv("X_ARGS"))...) // TEMP
+	s := &suite{
+		t: t, broker: startWithFixtures(t, "testdata/fixtures", args...), limit: compat.WaitLimit, client: client,
+		consumers: map[string]*clients.Consumer{}, received: map[string][]clients.Record{}, history: [][]string{nil},
+	}
+	s.startTools()
+	s.connect(orders)
+	s.limit, _ = time.ParseDuration(cmp.Or(os.Getenv("X_LIMIT"), "2m")) // TEMP
+	return s
+}
+
+// run runs steps that are separated by semicolons.
+func (s *suite) run(script string, want result) {
+	defer func() {
+		if s.t.Failed() {
+			s.report()
+		}
+	}()
+	var steps []string // since the last reset
+	for step := range strings.SplitSeq(script, ";") {
+		step = strings.TrimSpace(step)
+		s.note("%s", step)
+		switch step {
+		case "reset":
+			s.reset(steps)
+			steps = nil
+		case "probe":
+			got, err := s.probe()
+			if lines := differences(got, want, err == nil); err != nil || len(lines) > 0 {
+				s.t.Fatalf("the probe's result is not that on a new broker (error: %v)\n%s", err, strings.Join(lines, "\n"))
+			}
+		default:
+			steps = append(steps, step)
+			if err := s.step(step); err != nil {
+				s.note("  failed: %.300v", err)
+			}
+		}
+	}
+}
+
+// reset resets the broker after a test with these steps.
+func (s *suite) reset(steps []string) {
+	url := s.broker.Reset
+	if s.resetsAllMembers() {
+		url += "?members=all"
+	}
+	for topic := range s.consumers {
+		_ = s.receive(s.t.Context(), topic, 0) // if the consumer has stopped, the probe reports it
+	}
+	compat.Reset(s.t, url)
+	// Clients are closed only now, because a fault or a stopped broker would block them.
+	if s.closeExcepted(steps) {
+		compat.Reset(s.t, url)
+	}
+	clear(s.received)
+	s.history = append(s.history, nil)
+	s.connect(orders)
+}
+
+// value is the value of all records that the current test writes.
+func (s *suite) value() string { return fmt.Sprint("test-", len(s.history)) }
+
+// patience returns the context for a call that must return.
+func (s *suite) patience() context.Context {
+	ctx, cancel := context.WithTimeout(s.t.Context(), s.limit)
+	s.t.Cleanup(cancel)
+	return ctx
+}
+
+func (s *suite) note(format string, args ...any) {
+	last := &s.history[len(s.history)-1]
+	*last = append(*last, time.Now().Format("15:04:05.000 ")+fmt.Sprintf(format, args...))
+}
+
+// report logs the last tests, and the broker's view.
+func (s *suite) report() {
+	for i := max(len(s.history)-5, 0); i < len(s.history); i++ {
+		s.t.Logf("test-%d:\n%s", i+1, strings.Join(s.history[i], "\n"))
+	}
+	for topic := range s.consumers {
+		group, _ := s.broker.try("/groups/describe", fmt.Sprintf(`{"group":%q}`, topic)) // an error has a body too
+		s.t.Logf("%s", group)
+	}
+	var findings struct{ Text any }
+	if body, err := s.broker.try("/findings/list", "{}"); err == nil && json.Unmarshal(body, &findings) == nil {
+		s.t.Log("findings:", findings.Text)
+	}
+}
