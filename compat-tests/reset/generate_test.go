@@ -80,7 +80,7 @@ func (g *generator) test() {
 	case 3:
 		g.add("config", "broker", "all", "message.max.bytes=20")
 	case 4:
-		g.add("stop", 1+g.IntN(g.nodes))
+		g.add("stop", 1+g.IntN(g.nodes), "of", g.nodes)
 	}
 }
 
@@ -92,7 +92,7 @@ func (g *generator) changeCluster() {
 		g.add("config", "group", g.pick(orders, invoices, auditGroup),
 			g.pick("share.auto.offset.reset=latest", "share.isolation.level=read_committed", "consumer.session.timeout.ms=50000"))
 	default:
-		g.add(g.pick("restart", "crash"), 1+g.IntN(g.nodes))
+		g.add(g.pick("restart", "crash"), 1+g.IntN(g.nodes), "of", g.nodes)
 	}
 }
 
@@ -140,7 +140,11 @@ func (g *generator) useTopic(topic string) {
 		g.add("write", topic, 1+g.IntN(6))
 		return
 	}
-	g.add(g.pick("write", "send"), topic, 1+g.IntN(6))
+	how := g.pick("write", "send")
+	if g.partitions[topic] < probePartitions { // the producer remembers more
+		how = "write"
+	}
+	g.add(how, topic, 1+g.IntN(6))
 	for _, step := range []string{"consume", "commit"}[:g.IntN(3)] {
 		g.add(step, topic)
 	}

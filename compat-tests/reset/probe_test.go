@@ -19,6 +19,8 @@ import (
 // auditGroup has no members. An administrator sets its offsets.
 const auditGroup = "audit"
 
+var errOnePartition = errors.New(usesOnePartition)
+
 // result has what a probe has observed, by subject.
 type result map[string]string
 
@@ -28,13 +30,14 @@ func (s *suite) probe() (result, error) {
 	if err := s.create(invoices, probePartitions); err != nil {
 		return nil, err
 	}
-	ctx, r, topics := s.patience(), result{}, []string{orders, invoices}
+	r, topics := result{}, []string{orders, invoices}
 	for _, topic := range topics {
-		if s.resetsAllMembers() {
+		if s.mustRejoin {
 			if err := s.await(topic, "positions"); err != nil {
 				return r, err
 			}
 		}
+		ctx := s.patience()
 		if err := errors.Join(s.setOffsets(ctx, auditGroup, topic, 2), s.write(ctx, topic, written)); err != nil {
 			return r, err
 		}
@@ -42,17 +45,21 @@ func (s *suite) probe() (result, error) {
 			return r, fmt.Errorf("send to %s: %w", topic, err)
 		}
 	}
+	s.mustRejoin = false
 	for _, topic := range topics {
 		log, err := s.read(topic, map[string]int{orders: 3}[topic]+written*probePartitions+sent)
 		if err != nil {
 			return r, err
 		}
 		r["log of "+topic] = s.format(log)
+		if own := slices.DeleteFunc(log, func(r clients.Record) bool { return r.Partition == 0 || !s.isOwn(r) }); len(own) == written {
+			return r, errOnePartition
+		}
 		if err := s.probeConsumer(s.patience(), topic, r); err != nil {
 			return r, fmt.Errorf("consumer of %s: %w", topic, err)
 		}
 	}
-	ctx = s.patience()
+	ctx := s.patience()
 	return r, errors.Join(s.probeTopics(ctx, r), s.probeGroups(ctx, r), s.probeConfigs(ctx, r), s.probeCluster(ctx, r))
 }
 

@@ -56,10 +56,10 @@ func (s *suite) step(step string) error {
 		return s.openTransaction(ctx, name)
 	case "move": // TOPIC PARTITION
 		return s.control("/leaders/move", `{"topic":%q,"partition":%d}`, name, n)
-	case "restart", "stop": // BROKER
-		return s.control("/brokers/"+words[0], `{"broker":%d}`, n)
-	case "crash": // BROKER
-		return s.control("/brokers/restart", `{"broker":%d,"crash":true}`, n)
+	case "restart", "stop": // BROKER of BROKERS
+		return s.control("/brokers/"+words[0], `{"broker":%s}`, name)
+	case "crash": // BROKER of BROKERS
+		return s.control("/brokers/restart", `{"broker":%s,"crash":true}`, name)
 	case "fault": // NAME
 		return s.control("/faults/add", `{%s,"times":-1}`, faults[name])
 	case "pause": // DURATION

@@ -4,8 +4,10 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -28,7 +30,9 @@ func TestSuites(t *testing.T) {
 	if testing.Short() {
 		suites, tests = 1, 4
 	}
-	if v := os.Getenv("X_SUITES"); v != "" { fmt.Sscan(v, &suites, &tests) } // TEMP
+	if v := os.Getenv("X_SUITES"); v != "" {
+		fmt.Sscan(v, &suites, &tests)
+	} // TEMP
 	seeds := testseed.Range(t, suites)
 	// The clients mostly wait, so they all run concurrently, whatever -parallel is.
 	var all sync.WaitGroup
@@ -77,10 +81,11 @@ type suite struct {
 	admin  *kadm.Client
 	limit  time.Duration // for a wait that must succeed
 
-	client    clients.Client
-	producer  *clients.Producer
-	consumers map[string]*clients.Consumer // by topic
-	received  map[string][]clients.Record  // by topic, since the last reset
+	client     clients.Client
+	producer   *clients.Producer
+	consumers  map[string]*clients.Consumer // by topic
+	received   map[string][]clients.Record  // by topic, since the last reset
+	mustRejoin bool                         // the next probe waits for the consumers' positions
 
 	history [][]string // the steps and errors of each test, including the probes
 }
@@ -121,6 +126,11 @@ func (s *suite) run(script string, want result) {
 			steps = nil
 		case "probe":
 			got, err := s.probe()
+			if errors.Is(err, errOnePartition) {
+				s.reset([]string{usesOnePartition})
+				s.note("probe")
+				got, err = s.probe()
+			}
 			if lines := differences(got, want, err == nil); err != nil || len(lines) > 0 {
 				s.t.Fatalf("the probe's result is not that on a new broker (error: %v)\n%s", err, strings.Join(lines, "\n"))
 			}
@@ -147,6 +157,7 @@ func (s *suite) reset(steps []string) {
 	if s.closeExcepted(steps) {
 		compat.Reset(s.t, url)
 	}
+	s.mustRejoin = s.mustRejoin || s.resetsAllMembers() || slices.ContainsFunc(steps, evicts.MatchString)
 	clear(s.received)
 	s.history = append(s.history, nil)
 	s.connect(orders)
