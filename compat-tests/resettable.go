@@ -1,6 +1,7 @@
 package compat
 
 import (
+	"io"
 	"net/http"
 	"os"
 	"testing"
@@ -28,8 +29,9 @@ func Reset(t testing.TB, url string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	resp.Body.Close()
+	defer resp.Body.Close()
 	if resp.StatusCode/100 != 2 {
-		t.Fatalf("POST /reset: %s", resp.Status)
+		reason, _ := io.ReadAll(resp.Body) // the status is enough to fail
+		t.Fatalf("POST /reset: %s: %s", resp.Status, reason)
 	}
 }

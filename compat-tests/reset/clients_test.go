@@ -67,6 +67,17 @@ func (s *suite) connect(topic string) {
 	must(s.await(topic, "positions"))
 }
 
+// disconnect closes the producer, or the consumer of a topic. It may be broken, so errors do not matter.
+func (s *suite) disconnect(name string) {
+	if consumer := s.consumers[name]; consumer != nil {
+		_ = consumer.Close()
+		delete(s.consumers, name)
+	} else if name == "producer" {
+		_ = s.producer.Close()
+		s.producer = nil
+	}
+}
+
 // await waits for a condition of a topic's group.
 func (s *suite) await(topic, until string) error {
 	return s.control(fmt.Sprint("/groups/wait?timeout_ms=", s.limit.Milliseconds()),

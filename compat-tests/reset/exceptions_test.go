@@ -1,63 +1,77 @@
 package reset
 
 import (
+	"errors"
 	"regexp"
-	"slices"
 	"strings"
+
+	"weir-compat/internal/clients"
 )
 
-// exception is a case in which no broker can keep a client working, so that a suite must restart it.
-// docs/fixtures.md lists them all.
-type exception struct {
-	clients  []string // nil for all
-	after    string   // a regular expression for the steps of a test
-	restarts string   // "producer", or the topic of a consumer; $1 is the first group of after
+// A symptom stands for a step in the table, if no step predicts it. A probe that fails with one is repeated
+// once, with the restarted client.
+const (
+	usesOnePartition = "the producer has used only the first partition" // any client can auto-create a topic
+	hasExited        = " has exited"                                    // after the consumer's topic
+)
+
+// exceptions are the cases in which no broker can keep a client working, so that a suite must restart it.
+// All also happen with Apache Kafka, and docs/fixtures.md lists them.
+var exceptions = []struct {
+	clients  string // a regular expression for the name
+	after    string // a regular expression for a step of the test before the reset
+	restarts string // "producer", or the topics of consumers; $1 is the first group of after
 	reason   string
-}
-
-// usesOnePartition stands for a step if a probe has seen this symptom. No step predicts it, because any
-// client can auto-create a missing topic. The probe is then repeated with a new producer.
-const usesOnePartition = "the producer has used only the first partition"
-
-var exceptions = []exception{
-	{nil, `(grow|create) (orders|invoices) [3-9]`, "producer", "it sends to a partition that no longer exists"},
-	{nil, usesOnePartition, "producer", "it partitions by the count that it last saw, such as an auto-created topic's"},
-	{[]string{"franz-go", "franz-go-share"}, `delete (orders|invoices)`, "producer", "it never again sends to a name that it has seen with another id"},
-	{[]string{"kafka-go"}, `restart|crash|stop|move`, "producer", "with acks=0, it loses what it sends to a former leader"},
-	{[]string{"kafkajs"}, `(restart|crash|stop) \d of 3|move`, "producer", "it does not retry on a new leader that has accepted another partition of the same call"},
-	{[]string{"kcat"}, `(restart|crash|stop) 1 of 1`, "orders invoices", "it exits when all brokers are down"},
+}{
+	{`.*`, `(grow|create) (orders|invoices) [3-9]`, "producer", "it sends to partitions that no longer exist"},
+	{`.*`, usesOnePartition, "producer", "it keeps a lower partition count until it refreshes its metadata"},
+	{`franz-go.*`, `delete (orders|invoices)`, "producer", "it never again sends to a topic that it has seen with another id"},
+	{`kafka-go`, `restart|crash|stop|move`, "producer", "with acks=0, it loses what it sends to a former leader"},
+	{`kafkajs`, `(restart|crash|stop) \d of 3|move`, "producer", "it does not retry on a new leader that has accepted another partition of the same call"},
+	{`kcat`, `(restart|crash|stop) 1 of 1`, "orders invoices", "it exits when all brokers are down"},
+	{`kcat`, `(\w+)` + hasExited, "$1", "it exits after an error, such as a missing topic"},
 }
 
 // resetsAllMembers reports whether docs/fixtures.md tells this client's users to reset with members=all.
+// kafka-go keeps its old position. kcat's librdkafka, before 2.1, commits only above its last commit.
 func (s *suite) resetsAllMembers() bool {
 	return s.client.Name == "kafka-go" || s.client.Name == "kcat"
 }
 
-// evicts matches the tests whose consumers may learn only in the next one that they are no longer members.
+// evicts matches the steps whose consumers may learn only in the next test that they are no longer members.
 // Until then they fetch, but cannot commit, so they get these records twice. As after members=all, the
-// next probe waits for their positions.
+// next probe first waits for their positions.
 var evicts = regexp.MustCompile(`rewind (orders|invoices)`)
 
-// closeExcepted closes the clients that have an exception for a test, and reports whether there were any.
-func (s *suite) closeExcepted(steps []string) (closed bool) {
-	test := strings.Join(steps, "; ")
+// symptoms returns those in a probe's error, which may be nil, and in the consumers.
+func (s *suite) symptoms(err error) (symptoms []string) {
+	if errors.Is(err, errOnePartition) {
+		symptoms = append(symptoms, usesOnePartition)
+	}
+	for topic := range s.consumers {
+		if errors.Is(s.receive(s.t.Context(), topic, 0), clients.ErrStopped) {
+			symptoms = append(symptoms, topic+hasExited)
+		}
+	}
+	return symptoms
+}
+
+// excepted returns the reason for each client that must be restarted after these steps.
+func (s *suite) excepted(steps []string) map[string]string {
+	reasons := map[string]string{}
 	for _, e := range exceptions {
-		if e.clients != nil && !slices.Contains(e.clients, s.client.Name) {
+		if !regexp.MustCompile("^" + e.clients + "$").MatchString(s.client.Name) {
 			continue
 		}
-		after := regexp.MustCompile(e.after)
-		for _, match := range after.FindAllStringSubmatchIndex(test, -1) {
-			for name := range strings.FieldsSeq(string(after.ExpandString(nil, e.restarts, test, match))) {
-				if name == "producer" && s.producer != nil {
-					s.note("  closed the producer (%v): %s", s.producer.Close(), e.reason)
-					s.producer, closed = nil, true
-				} else if consumer := s.consumers[name]; consumer != nil {
-					s.note("  closed the consumer of %s (%.200v): %s", name, consumer.Close(), e.reason)
-					delete(s.consumers, name)
-					closed = true
-				}
+		after := regexp.MustCompile("^(?:" + e.after + ").*")
+		for _, step := range steps {
+			if !after.MatchString(step) {
+				continue
+			}
+			for name := range strings.FieldsSeq(after.ReplaceAllString(step, e.restarts)) {
+				reasons[name] = e.reason
 			}
 		}
 	}
-	return closed
+	return reasons
 }

@@ -78,7 +78,7 @@ func (g *generator) test() {
 		}
 		g.add("pause", "600ms")
 	case 3:
-		g.add("config", "broker", "all", "message.max.bytes=20")
+		g.add("config", "broker", "all", g.pick("message.max.bytes=20", "min.insync.replicas=4"))
 	case 4:
 		g.add("stop", 1+g.IntN(g.nodes), "of", g.nodes)
 	}

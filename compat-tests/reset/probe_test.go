@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir-compat/internal/clients"
@@ -60,7 +61,8 @@ func (s *suite) probe() (result, error) {
 		}
 	}
 	ctx := s.patience()
-	return r, errors.Join(s.probeTopics(ctx, r), s.probeGroups(ctx, r), s.probeConfigs(ctx, r), s.probeCluster(ctx, r))
+	return r, errors.Join(s.probeTopics(ctx, r), s.probeGroups(ctx, r), s.probeConfigs(ctx, r), s.probeCluster(ctx, r),
+		s.probeNewConsumer(ctx, r))
 }
 
 func (s *suite) probeConsumer(ctx context.Context, topic string, r result) error {
@@ -134,6 +136,21 @@ func (s *suite) probeGroups(ctx context.Context, r result) error {
 		r[fmt.Sprintf("offset of %s in %s-%d", auditGroup, o.Topic, o.Partition)] = fmt.Sprint(o.At, o.Err)
 	}
 	return errors.Join(listErr, err)
+}
+
+// probeNewConsumer observes where a consumer starts whose offset the administrator has set.
+func (s *suite) probeNewConsumer(ctx context.Context, r result) error {
+	client := s.newClient(kgo.ClientID("new"), kgo.ConsumerGroup(auditGroup), kgo.ConsumeTopics(orders), kgo.DisableAutoCommit())
+	defer client.Close()
+	for ctx.Err() == nil {
+		for record := range client.PollFetches(ctx).RecordsAll() {
+			if record.Partition == 0 {
+				r["start of a new consumer"] = fmt.Sprint(record.Offset)
+				return nil
+			}
+		}
+	}
+	return fmt.Errorf("a new consumer gets no records: %w", ctx.Err())
 }
 
 // probeConfigs observes the configs that are neither defaults nor static, which include addresses.

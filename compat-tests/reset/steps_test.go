@@ -109,7 +109,7 @@ var resourceTypes = map[string]kmsg.ConfigResourceType{
 // setOffsets commits an offset for the first partition as an administrator.
 func (s *suite) setOffsets(ctx context.Context, group, topic string, offset int64) error {
 	var offsets kadm.Offsets
-	offsets.AddOffset(topic, 0, offset, -1)
+	offsets.AddOffset(topic, 0, offset, 0) // the leader epoch of a program that sets none
 	return retry(ctx, func() error { return s.admin.CommitAllOffsets(ctx, group, offsets) })
 }
 

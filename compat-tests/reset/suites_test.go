@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"os"
 	"slices"
@@ -126,8 +125,8 @@ func (s *suite) run(script string, want result) {
 			steps = nil
 		case "probe":
 			got, err := s.probe()
-			if errors.Is(err, errOnePartition) {
-				s.reset([]string{usesOnePartition})
+			if symptoms := s.symptoms(err); err != nil && len(s.excepted(symptoms)) > 0 {
+				s.reset(symptoms)
 				s.note("probe")
 				got, err = s.probe()
 			}
@@ -149,13 +148,14 @@ func (s *suite) reset(steps []string) {
 	if s.resetsAllMembers() {
 		url += "?members=all"
 	}
-	for topic := range s.consumers {
-		_ = s.receive(s.t.Context(), topic, 0) // if the consumer has stopped, the probe reports it
-	}
+	excepted := s.excepted(append(s.symptoms(nil), steps...))
 	compat.Reset(s.t, url)
 	// Clients are closed only now, because a fault or a stopped broker would block them.
-	if s.closeExcepted(steps) {
-		compat.Reset(s.t, url)
+	for name, reason := range excepted {
+		s.note("  closing %s, because %s", name, reason)
+		if s.disconnect(name); name != "producer" { // a consumer commits when it closes
+			compat.Reset(s.t, url)
+		}
 	}
 	s.mustRejoin = s.mustRejoin || s.resetsAllMembers() || slices.ContainsFunc(steps, evicts.MatchString)
 	clear(s.received)

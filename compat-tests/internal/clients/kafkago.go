@@ -2,6 +2,7 @@ package clients
 
 import (
 	"context"
+	"errors"
 	"maps"
 	"slices"
 	"sync"
@@ -58,6 +59,11 @@ func (k kafkaGo) consumer(_ testing.TB, to Target, group, topic string, c *Consu
 		mu.Lock()
 		defer mu.Unlock()
 		err := reader.CommitMessages(ctx, slices.Collect(maps.Values(uncommitted))...)
+		if errors.Is(err, kafka.UnknownTopicOrPartition) { // the next call must not fail for the same partition
+			maps.DeleteFunc(uncommitted, func(_ int, m kafka.Message) bool {
+				return errors.Is(reader.CommitMessages(ctx, m), kafka.UnknownTopicOrPartition)
+			})
+		}
 		if err == nil {
 			clear(uncommitted)
 		}
