@@ -28,6 +28,7 @@ var exceptions = []struct {
 	{`franz-go.*`, `delete (orders|invoices)`, "producer", "it never again sends to a topic that it has seen with another id"},
 	{`kafka-go`, `restart|crash|stop|move`, "producer", "with acks=0, it loses what it sends to a former leader"},
 	{`kafkajs`, `(restart|crash|stop) \d of 3|move`, "producer", "it does not retry on a new leader that has accepted another partition of the same call"},
+	{`confluent-kafka-share`, `config broker all message.max.bytes`, "orders invoices", "it stops when its coordinator cannot write"},
 	{`kcat`, `(restart|crash|stop) 1 of 1`, "orders invoices", "it exits when all brokers are down"},
 	{`kcat`, `(\w+)` + hasExited, "$1", "it exits after an error, such as a missing topic"},
 }

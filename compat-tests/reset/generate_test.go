@@ -2,6 +2,7 @@ package reset
 
 import (
 	"fmt"
+	"hash/crc32"
 	"maps"
 	"math/rand/v2"
 	"slices"
@@ -28,8 +29,9 @@ var faults = map[string]string{
 
 // generate returns a script with n tests, each followed by a reset. Most are also followed by a probe;
 // without it, the next test starts with clients that may not have recovered yet.
-func generate(seed uint64, nodes, n int) string {
-	random := rand.New(rand.NewPCG(seed, uint64(nodes)))
+// Each client gets other tests.
+func generate(seed uint64, client string, nodes, n int) string {
+	random := rand.New(rand.NewPCG(seed, uint64(crc32.ChecksumIEEE(fmt.Append(nil, client, nodes)))))
 	var script []string
 	for i := range n {
 		g := generator{Rand: random, nodes: nodes, partitions: map[string]int{orders: probePartitions}, deleted: map[string]bool{}}
@@ -114,7 +116,12 @@ func (g *generator) changeTopic(topic string) {
 	case 3:
 		g.add("config", "topic", topic, g.pick("retention.ms=3600000", "cleanup.policy=compact", "compression.type=gzip"))
 	case 4:
-		g.add("offsets", auditGroup, topic, g.IntN(6))
+		// Commits that rise to the probe's cannot be told from the progress of the reader in startTools.
+		if offset := g.IntN(7); offset > auditOffset {
+			g.add("offsets", auditGroup, topic, offset)
+		} else {
+			g.add("offsets", "other", topic, offset)
+		}
 	case 5:
 		g.add("rewind", topic, g.IntN(2))
 	case 6:

@@ -17,8 +17,8 @@ import (
 	"weir-compat/internal/clients"
 )
 
-// auditGroup has no members. An administrator sets its offsets.
-const auditGroup = "audit"
+// auditGroup has no members. In the probe, an administrator sets its offset to the end of the fixtures.
+const auditGroup, auditOffset = "audit", 2
 
 var errOnePartition = errors.New(usesOnePartition)
 
@@ -39,7 +39,7 @@ func (s *suite) probe() (result, error) {
 			}
 		}
 		ctx := s.patience()
-		if err := errors.Join(s.setOffsets(ctx, auditGroup, topic, 2), s.write(ctx, topic, written)); err != nil {
+		if err := errors.Join(s.setOffsets(ctx, auditGroup, topic, auditOffset), s.write(ctx, topic, written)); err != nil {
 			return r, err
 		}
 		if err := s.send(topic, sent); err != nil {

@@ -49,7 +49,7 @@ func TestSuites(t *testing.T) {
 					}
 					for seed := range seeds {
 						t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
-							startSuite(t, client, nodes).run(generate(seed, nodes, tests), want)
+							startSuite(t, client, nodes).run(generate(seed, client.Name, nodes, tests), want)
 						})
 					}
 				})
