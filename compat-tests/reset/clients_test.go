@@ -57,7 +57,7 @@ func (s *suite) connect(topic string) {
 		return
 	}
 	clients.AwaitCoordinator(s.t, to, topic)
-	if s.client.Share { // only for the start, because a reset would remove the config
+	if s.client.Share { // only for the start: later tests must not depend on a config that a reset removes
 		must(s.setConfig(ctx, "group", topic, "share.auto.offset.reset", new("earliest")))
 		compat.AwaitMetadata(s.t, s.tools)
 		defer func() { must(s.setConfig(ctx, "group", topic, "share.auto.offset.reset", nil)) }()

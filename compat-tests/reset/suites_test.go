@@ -1,7 +1,6 @@
 package reset
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -22,16 +21,13 @@ import (
 
 // No test can break the next one: after any test and a reset, a probe has the same result as on a new
 // broker, although its clients have stayed connected. Each client gets 200 generated tests: four suites
-// of 25 on one broker, and four on three. WEIR_COMPAT_SCRIPT replaces them with one script, such as
-// "delete orders; reset; probe".
+// of 25 on one broker, and four on three. WEIR_COMPAT_SCRIPT replaces them with scripts, such as
+// "delete orders; reset; probe", with | between them.
 func TestSuites(t *testing.T) {
 	suites, tests := 4, 25
 	if testing.Short() {
-		suites, tests = 1, 4
+		suites, tests = 1, 5
 	}
-	if v := os.Getenv("X_SUITES"); v != "" {
-		fmt.Sscan(v, &suites, &tests)
-	} // TEMP
 	seeds := testseed.Range(t, suites)
 	// The clients mostly wait, so they all run concurrently, whatever -parallel is.
 	var all sync.WaitGroup
@@ -97,14 +93,12 @@ func startSuite(t *testing.T, client clients.Client, nodes int) *suite {
 	} {
 		args = append(args, "--set", config)
 	}
-	args = append(args, strings.Fields(os.Getenv("X_ARGS"))...) // TEMP
 	s := &suite{
 		t: t, broker: startWithFixtures(t, "testdata/fixtures", args...), limit: compat.WaitLimit, client: client,
 		consumers: map[string]*clients.Consumer{}, received: map[string][]clients.Record{}, history: [][]string{nil},
 	}
 	s.startTools()
 	s.connect(orders)
-	s.limit, _ = time.ParseDuration(cmp.Or(os.Getenv("X_LIMIT"), "2m")) // TEMP
 	return s
 }
 

@@ -114,6 +114,10 @@ func awaitCommit(ctx context.Context, p *process, to Target, group, topic string
 	for {
 		committed, err := kadm.NewClient(client).FetchOffsets(ctx, group)
 		maps.DeleteFunc(want, func(partition int32, offset int64) bool { return committed[topic][partition].At >= offset })
+		if topics, err := kadm.NewClient(client).ListTopics(ctx, topic); err == nil && topics.Error() == nil {
+			// The topic may have been replaced by one with fewer partitions.
+			maps.DeleteFunc(want, func(partition int32, _ int64) bool { return int(partition) >= len(topics[topic].Partitions) })
+		}
 		if len(want) == 0 {
 			return nil
 		}
