@@ -56,11 +56,12 @@ func (s *suite) connect(topic string) {
 	if s.consumers[topic] != nil {
 		return
 	}
-	clients.AwaitCoordinator(s.t, to, topic)
 	if s.client.Share { // only for the start: later tests must not depend on a config that a reset removes
 		must(s.setConfig(ctx, "group", topic, "share.auto.offset.reset", new("earliest")))
 		compat.AwaitMetadata(s.t, s.tools)
 		defer func() { must(s.setConfig(ctx, "group", topic, "share.auto.offset.reset", nil)) }()
+	} else {
+		clients.AwaitCoordinator(s.t, to, topic)
 	}
 	s.consumers[topic], err = s.client.Consumer(s.t, to, topic, topic)
 	must(err)

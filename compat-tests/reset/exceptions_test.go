@@ -26,6 +26,7 @@ var exceptions = []struct {
 	{`.*`, `(grow|create) (orders|invoices) [3-9]`, "producer", "it sends to partitions that no longer exist"},
 	{`.*`, usesOnePartition, "producer", "it keeps a lower partition count until it refreshes its metadata"},
 	{`franz-go.*`, `delete (orders|invoices)`, "producer", "it never again sends to a topic that it has seen with another id"},
+	{`confluent-kafka-2.8`, `delete (orders|invoices)`, "producer $1", "another id for a topic corrupts the memory of librdkafka 2.4 to 2.8 (its issue 4964)"},
 	{`kafka-go`, `restart|crash|stop|move`, "producer", "with acks=0, it loses what it sends to a former leader"},
 	{`kafkajs`, `(restart|crash|stop) \d of 3|move`, "producer", "it does not retry on a new leader that has accepted another partition of the same call"},
 	{`confluent-kafka-share`, `config broker all message.max.bytes`, "orders invoices", "it stops when its coordinator cannot write"},
