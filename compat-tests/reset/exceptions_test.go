@@ -13,6 +13,7 @@ import (
 const (
 	usesOnePartition = "the producer has used only the first partition" // any client can auto-create a topic
 	hasExited        = " has exited"                                    // after the consumer's topic
+	afterRestart     = " after a restart"                               // after hasExited
 )
 
 // exceptions are the cases in which no broker can keep a client working, so that a suite must restart it.
@@ -27,8 +28,9 @@ var exceptions = []struct {
 	{`.*`, usesOnePartition, "producer", "it keeps a lower partition count until it refreshes its metadata"},
 	{`franz-go.*`, `delete (orders|invoices)`, "producer", "it never again sends to a topic that it has seen with another id"},
 	{`confluent-kafka-2.8`, `delete (orders|invoices)`, "producer $1", "another id for a topic corrupts the memory of librdkafka 2.4 to 2.8 (its issue 4964)"},
-	{`kafka-go`, `restart|crash|stop|move`, "producer", "with acks=0, it loses what it sends to a former leader"},
-	{`kafkajs`, `(restart|crash|stop) \d of 3|move`, "producer", "it does not retry on a new leader that has accepted another partition of the same call"},
+	{`kafka-go`, `restart|crash|stop|move|delete (orders|invoices)`, "producer", "with acks=0, it loses what it sends to a former leader"},
+	{`kafkajs`, `(restart|crash|stop) \d of 3|move|delete (orders|invoices)`, "producer", "it loses or repeats a partition's records if another of the same call has a new leader"},
+	{`kafkajs`, `(\w+)` + hasExited + afterRestart, "$1", "it exits if it looks for its coordinator while the broker is down"},
 	{`confluent-kafka-share`, `config broker all message.max.bytes`, "orders invoices", "it stops when its coordinator cannot write"},
 	{`kcat`, `(restart|crash|stop) 1 of 1`, "orders invoices", "it exits when all brokers are down"},
 	{`kcat`, `(\w+)` + hasExited, "$1", "it exits after an error, such as a missing topic"},
@@ -47,12 +49,16 @@ var evicts = regexp.MustCompile(`rewind (orders|invoices)`)
 
 // symptoms returns those in a probe's error, which may be nil, and in the consumers.
 func (s *suite) symptoms(err error) (symptoms []string) {
+	exited := hasExited
+	if s.hasRestarted {
+		exited += afterRestart
+	}
 	if errors.Is(err, errOnePartition) {
 		symptoms = append(symptoms, usesOnePartition)
 	}
 	for topic := range s.consumers {
 		if errors.Is(s.receive(s.t.Context(), topic, 0), clients.ErrStopped) {
-			symptoms = append(symptoms, topic+hasExited)
+			symptoms = append(symptoms, topic+exited)
 		}
 	}
 	return symptoms

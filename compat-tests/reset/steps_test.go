@@ -56,10 +56,9 @@ func (s *suite) step(step string) error {
 		return s.openTransaction(ctx, name)
 	case "move": // TOPIC PARTITION
 		return s.control("/leaders/move", `{"topic":%q,"partition":%d}`, name, n)
-	case "restart", "stop": // BROKER of BROKERS
-		return s.control("/brokers/"+words[0], `{"broker":%s}`, name)
-	case "crash": // BROKER of BROKERS
-		return s.control("/brokers/restart", `{"broker":%s,"crash":true}`, name)
+	case "restart", "crash", "stop": // BROKER of BROKERS
+		s.hasRestarted = true
+		return s.control("/brokers/"+strings.Replace(words[0], "crash", "restart", 1), `{"broker":%s,"crash":%t}`, name, words[0] == "crash")
 	case "fault": // NAME
 		return s.control("/faults/add", `{%s,"times":-1}`, faults[name])
 	case "pause": // DURATION

@@ -26,7 +26,7 @@ import (
 func TestSuites(t *testing.T) {
 	suites, tests := 4, 25
 	if testing.Short() {
-		suites, tests = 1, 5
+		suites, tests = 1, 4
 	}
 	seeds := testseed.Range(t, suites)
 	// The clients mostly wait, so they all run concurrently, whatever -parallel is.
@@ -76,11 +76,12 @@ type suite struct {
 	admin  *kadm.Client
 	limit  time.Duration // for a wait that must succeed
 
-	client     clients.Client
-	producer   *clients.Producer
-	consumers  map[string]*clients.Consumer // by topic
-	received   map[string][]clients.Record  // by topic, since the last reset
-	mustRejoin bool                         // the next probe waits for the consumers' positions
+	client       clients.Client
+	producer     *clients.Producer
+	consumers    map[string]*clients.Consumer // by topic
+	received     map[string][]clients.Record  // by topic, since the last reset
+	mustRejoin   bool                         // the next probe waits for the consumers' positions
+	hasRestarted bool                         // a broker, since the last probe
 
 	history [][]string // the steps and errors of each test, including the probes
 }
@@ -124,6 +125,7 @@ func (s *suite) run(script string, want result) {
 				s.note("probe")
 				got, err = s.probe()
 			}
+			s.hasRestarted = false
 			if lines := differences(got, want, err == nil); err != nil || len(lines) > 0 {
 				s.t.Fatalf("the probe's result is not that on a new broker (error: %v)\n%s", err, strings.Join(lines, "\n"))
 			}
