@@ -17,7 +17,7 @@ const (
 )
 
 // exceptions are the cases in which no broker can keep a client working, so that a suite must restart it.
-// All also happen with Apache Kafka, and docs/fixtures.md lists them.
+// The client decides them from its own state. docs/fixtures.md lists them.
 var exceptions = []struct {
 	clients  string // a regular expression for the name
 	after    string // a regular expression for a step of the test before the reset

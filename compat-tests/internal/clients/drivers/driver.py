@@ -1,4 +1,4 @@
-"""The driver of three libraries. Its first argument is in LIBRARIES; ../doc.go describes the rest."""
+"""The driver of three libraries. Its first argument is in LIBRARIES; ../doc.go has the rest."""
 
 import asyncio
 import queue
@@ -67,7 +67,9 @@ class _ConfluentKafkaShare(_ConfluentKafka):
 
     def poll(self) -> Iterator[Record]:
         records = self.client.poll(0.1)
-        yield from ((r.partition(), r.offset(), r.key(), r.value()) for r in records if not r.error())
+        for r in records:
+            if not r.error():
+                yield r.partition(), r.offset(), r.key(), r.value()
         for error in filter(None, (r.error() for r in records)):
             raise self.module.KafkaException(error)
 
