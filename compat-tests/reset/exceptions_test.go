@@ -1,7 +1,9 @@
 package reset
 
 import (
+	"context"
 	"errors"
+	"fmt"
 	"regexp"
 	"strings"
 
@@ -9,12 +11,9 @@ import (
 )
 
 // A symptom stands for a step in the table, if no step predicts it. A probe that fails with one is repeated
-// once, with the restarted client.
-const (
-	usesOnePartition = "the producer has used only the first partition" // any client can auto-create a topic
-	hasExited        = " has exited"                                    // after the consumer's topic
-	afterRestart     = " after a restart"                               // after hasExited
-)
+// once, with the restarted client. Those of a consumer are its topic, what is wrong, "after", and the steps
+// since the last probe.
+const usesOnePartition = "the producer has used only the first partition" // any client can auto-create a topic
 
 // exceptions are the cases in which no broker can keep a client working, so that a suite must restart it.
 // The client decides them from its own state. docs/fixtures.md lists them.
@@ -30,10 +29,13 @@ var exceptions = []struct {
 	{`confluent-kafka-2.8`, `delete (orders|invoices)`, "producer $1", "another id for a topic corrupts the memory of librdkafka 2.4 to 2.8 (its issue 4964)"},
 	{`kafka-go`, `restart|crash|stop|move|delete (orders|invoices)`, "producer", "with acks=0, it loses what it sends to a former leader"},
 	{`kafkajs`, `(restart|crash|stop) \d of 3|move|delete (orders|invoices)`, "producer", "it loses or repeats a partition's records if another of the same call has a new leader"},
-	{`kafkajs`, `(\w+)` + hasExited + afterRestart, "$1", "it exits if it looks for its coordinator while the broker is down"},
+	{`kafkajs`, `(\w+) has exited after .*(restart|crash|stop)`, "$1", "it exits if it looks for its coordinator while the broker is down"},
+	{`kafkajs`, `(invoices) reads partition 0: true, 1: false after .*(restart|crash|stop)`, "$1", "it omits a partition that its metadata lacks, such as that of an auto-created topic"},
+	{`aiokafka`, `(\w+) reads .*false.* after .*move`, "$1", "it repeats ListOffsets at a former leader without refreshing its metadata"},
+	{`franz-go`, `(\w+) keeps a removed partition`, "$1", "it still assigns that partition, so a wait for positions times out"},
 	{`confluent-kafka-share`, `config broker all message.max.bytes`, "orders invoices", "it stops when its coordinator cannot write"},
 	{`kcat`, `(restart|crash|stop) 1 of 1`, "orders invoices", "it exits when all brokers are down"},
-	{`kcat`, `(\w+)` + hasExited, "$1", "it exits after an error, such as a missing topic"},
+	{`kcat`, `(\w+) has exited`, "$1", "it exits after an error, such as a missing topic"},
 }
 
 // resetsAllMembers reports whether docs/fixtures.md tells this client's users to reset with members=all.
@@ -49,16 +51,22 @@ var evicts = regexp.MustCompile(`rewind (orders|invoices)`)
 
 // symptoms returns those in a probe's error, which may be nil, and in the consumers.
 func (s *suite) symptoms(err error) (symptoms []string) {
-	exited := hasExited
-	if s.hasRestarted {
-		exited += afterRestart
-	}
 	if errors.Is(err, errOnePartition) {
-		symptoms = append(symptoms, usesOnePartition)
+		return []string{usesOnePartition}
 	}
 	for topic := range s.consumers {
-		if errors.Is(s.receive(s.t.Context(), topic, 0), clients.ErrStopped) {
-			symptoms = append(symptoms, topic+exited)
+		add := func(what string) { symptoms = append(symptoms, fmt.Sprint(topic, " ", what, " after ", s.sinceProbe)) }
+		switch text := fmt.Sprint(err); {
+		case errors.Is(s.receive(s.t.Context(), topic, 0), clients.ErrStopped):
+			add("has exited")
+		case strings.Contains(text, fmt.Sprintf("%s-%d no longer exists", topic, probePartitions)):
+			add("keeps a removed partition")
+		case strings.HasPrefix(text, "consumer of "+topic) && errors.Is(err, context.DeadlineExceeded):
+			reads := map[int32]bool{}
+			for _, r := range s.received[topic] {
+				reads[r.Partition] = reads[r.Partition] || s.isOwn(r)
+			}
+			add(fmt.Sprintf("reads partition 0: %t, 1: %t", reads[0], reads[1]))
 		}
 	}
 	return symptoms

@@ -57,7 +57,6 @@ func (s *suite) step(step string) error {
 	case "move": // TOPIC PARTITION
 		return s.control("/leaders/move", `{"topic":%q,"partition":%d}`, name, n)
 	case "restart", "crash", "stop": // BROKER of BROKERS
-		s.hasRestarted = true
 		return s.control("/brokers/"+strings.Replace(words[0], "crash", "restart", 1), `{"broker":%s,"crash":%t}`, name, words[0] == "crash")
 	case "fault": // NAME
 		return s.control("/faults/add", `{%s,"times":-1}`, faults[name])

@@ -76,12 +76,12 @@ type suite struct {
 	admin  *kadm.Client
 	limit  time.Duration // for a wait that must succeed
 
-	client       clients.Client
-	producer     *clients.Producer
-	consumers    map[string]*clients.Consumer // by topic
-	received     map[string][]clients.Record  // by topic, since the last reset
-	mustRejoin   bool                         // the next probe waits for the consumers' positions
-	hasRestarted bool                         // a broker, since the last probe
+	client     clients.Client
+	producer   *clients.Producer
+	consumers  map[string]*clients.Consumer // by topic
+	received   map[string][]clients.Record  // by topic, since the last reset
+	mustRejoin bool                         // the next probe waits for the consumers' positions
+	sinceProbe []string                     // the steps
 
 	history [][]string // the steps and errors of each test, including the probes
 }
@@ -125,12 +125,12 @@ func (s *suite) run(script string, want result) {
 				s.note("probe")
 				got, err = s.probe()
 			}
-			s.hasRestarted = false
+			s.sinceProbe = nil
 			if lines := differences(got, want, err == nil); err != nil || len(lines) > 0 {
 				s.t.Fatalf("the probe's result is not that on a new broker (error: %v)\n%s", err, strings.Join(lines, "\n"))
 			}
 		default:
-			steps = append(steps, step)
+			steps, s.sinceProbe = append(steps, step), append(s.sinceProbe, step)
 			if err := s.step(step); err != nil {
 				s.note("  failed: %.300v", err)
 			}
