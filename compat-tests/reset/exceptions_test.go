@@ -32,7 +32,6 @@ var exceptions = []struct {
 	{`kafkajs`, `(\w+) has exited after .*(restart|crash|stop)`, "$1", "it exits if it looks for its coordinator while the broker is down"},
 	{`kafkajs`, `(invoices) reads partition 0: true, 1: false after .*(restart|crash|stop)`, "$1", "it omits a partition that its metadata lacks, such as that of an auto-created topic"},
 	{`aiokafka`, `(\w+) reads .*false.* after .*move`, "$1", "it repeats ListOffsets at a former leader without refreshing its metadata"},
-	{`franz-go`, `(\w+) keeps a removed partition`, "$1", "it still assigns that partition, so a wait for positions times out"},
 	{`confluent-kafka-share`, `config broker all message.max.bytes`, "orders invoices", "it stops when its coordinator cannot write"},
 	{`kcat`, `(restart|crash|stop) 1 of 1`, "orders invoices", "it exits when all brokers are down"},
 	{`kcat`, `(\w+) has exited`, "$1", "it exits after an error, such as a missing topic"},
@@ -59,8 +58,6 @@ func (s *suite) symptoms(err error) (symptoms []string) {
 		switch text := fmt.Sprint(err); {
 		case errors.Is(s.receive(s.t.Context(), topic, 0), clients.ErrStopped):
 			add("has exited")
-		case strings.Contains(text, fmt.Sprintf("%s-%d no longer exists", topic, probePartitions)):
-			add("keeps a removed partition")
 		case strings.HasPrefix(text, "consumer of "+topic) && errors.Is(err, context.DeadlineExceeded):
 			reads := map[int32]bool{}
 			for _, r := range s.received[topic] {
