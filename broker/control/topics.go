@@ -109,6 +109,9 @@ func (c *Control) adopt(ctx context.Context, t Topic, exists error) error {
 			Topics:        []kmsg.CreatePartitionsRequestTopic{{Topic: t.Name, Count: t.Partitions}},
 			TimeoutMillis: requestTimeoutMs,
 		}, 3)
+		if errors.Is(err, protocol.InvalidPartitions) { // an earlier attempt has added them, or another client
+			return notYet("topic %q has got more partitions meanwhile", t.Name)
+		}
 		if err != nil {
 			return fmt.Errorf("cannot add partitions to topic %q: %w", t.Name, err)
 		}
