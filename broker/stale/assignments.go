@@ -33,8 +33,8 @@ func (t *Tracker) Leads(c *Conn, group, id string, topics []string) {
 		put(&t.assignments, groupOf(group), a)
 	}
 	a.leader, a.conn, a.topics, a.partitions = memberOf(group, id), c, topics, nil
-	for other := range t.openConns(c.client) { // a member that was removed joins with a new id
-		a.isOld = a.isOld || t.isOld(other)
+	if since, ok := t.memberSince[c.client]; ok && since < t.Generation() { // a removed member joins with a new id
+		a.isOld = true
 	}
 }
 

@@ -53,6 +53,9 @@ func (t *Tracker) Member(c *Conn, group, id string, joins bool, now time.Time) {
 	defer t.mu.Unlock()
 	c.member = memberOf(group, id)
 	put(&t.clientOf, c.member, c.client)
+	if _, ok := t.memberSince[c.client]; !ok {
+		put(&t.memberSince, c.client, t.Generation())
+	}
 	if joins {
 		c.joined = now
 	}

@@ -49,6 +49,7 @@ type Tracker struct {
 	logs        map[Partition]*history
 	survivors   map[member]bool // of the last reset
 	clientOf    map[member]string
+	memberSince map[string]int64 // the generation in which a client id was first a member
 	commits     map[committer]lastCommit
 	recent      map[readerKey]*recent
 	assignments map[group]*assignment

@@ -216,3 +216,23 @@ func TestWhoReconnectsAfterAFault(t *testing.T) {
 	tracker.Identify(other, []byte("a"), 1, nil)
 	check("a lasting fault of a running client", now, true)
 }
+
+// With members=all and a restart, nothing but the client id is left of a consumer.
+func TestLeaderWithANewIDMustRejoin(t *testing.T) {
+	var tracker Tracker
+	lead := func(client, id string) bool {
+		c := &Conn{}
+		tracker.Identify(c, []byte(client), 1, nil)
+		defer tracker.Closed(c)
+		tracker.Member(c, client, id, true, time.Time{})
+		tracker.Leads(c, client, id, []string{"t"})
+		tracker.Assigned(c, client, id, map[string]int32{"t": 1})
+		return tracker.MustRejoin(client, id, func(string) int32 { return 2 })
+	}
+	before := lead("old", "m")
+	tracker.Begin()
+	tracker.End(&Reset{})
+	if old, fresh := lead("old", "n"), lead("new", "m"); before || !old || fresh {
+		t.Errorf("must rejoin: before the reset %t, an old client %t, a new one %t", before, old, fresh)
+	}
+}
