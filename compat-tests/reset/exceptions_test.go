@@ -13,7 +13,10 @@ import (
 // A symptom stands for a step in the table, if no step predicts it. A probe that fails with one is repeated
 // once, with the restarted client. Those of a consumer are its topic, what is wrong, "after", and the steps
 // since the last probe.
-const usesOnePartition = "the producer has used only the first partition" // any client can auto-create a topic
+const (
+	usesOnePartition = "the producer has used only the first partition" // any client can auto-create a topic
+	missesTopic      = "the producer has marked the topic as missing"
+)
 
 // exceptions are the cases in which no broker can keep a client working, so that a suite must restart it.
 // The client decides them from its own state. docs/fixtures.md lists them.
@@ -31,7 +34,9 @@ var exceptions = []struct {
 	{`kafkajs`, `(restart|crash|stop) \d of 3|move|delete (orders|invoices)`, "producer", "it loses or repeats a partition's records if another of the same call has a new leader"},
 	{`kafkajs`, `(\w+) has exited after .*(restart|crash|stop)`, "$1", "it exits if it looks for its coordinator while the broker is down"},
 	{`kafkajs`, `(invoices) reads partition 0: true, 1: false after .*(restart|crash|stop)`, "$1", "it omits a partition that its metadata lacks, such as that of an auto-created topic"},
-	{`aiokafka`, `(\w+) reads .*false.* after .*move`, "$1", "it repeats ListOffsets at a former leader without refreshing its metadata"},
+	{`aiokafka`, `(\w+) reads .*false.* after .*(move|(restart|crash|stop) \d of 3)`, "$1", "it repeats ListOffsets at a former leader without refreshing its metadata"},
+	{`confluent-kafka.*`, missesTopic, "producer", "it rejects records for a topic that was missing, until it refreshes its metadata"},
+	{`confluent-kafka-share`, `(invoices) reads partition 0: false, 1: false after .*(restart|crash|stop)`, "$1", "it ignores a topic that was missing, until it refreshes its metadata"},
 	{`confluent-kafka-share`, `config broker all message.max.bytes`, "orders invoices", "it stops when its coordinator cannot write"},
 	{`kcat`, `(restart|crash|stop) 1 of 1`, "orders invoices", "it exits when all brokers are down"},
 	{`kcat`, `(\w+) has exited`, "$1", "it exits after an error, such as a missing topic"},
@@ -52,6 +57,9 @@ var evicts = regexp.MustCompile(`rewind (orders|invoices)`)
 func (s *suite) symptoms(err error) (symptoms []string) {
 	if errors.Is(err, errOnePartition) {
 		return []string{usesOnePartition}
+	}
+	if strings.Contains(fmt.Sprint(err), "send to invoices: KafkaException(KafkaError{code=_UNKNOWN_TOPIC,") {
+		return []string{missesTopic}
 	}
 	for topic := range s.consumers {
 		add := func(what string) { symptoms = append(symptoms, fmt.Sprint(topic, " ", what, " after ", s.sinceProbe)) }

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"os"
+	"runtime"
 	"slices"
 	"strings"
 	"sync"
@@ -29,22 +30,32 @@ func TestSuites(t *testing.T) {
 		suites, tests = 1, 4
 	}
 	seeds := testseed.Range(t, suites)
-	// The clients mostly wait, so they all run concurrently, whatever -parallel is.
+	// The clients mostly wait, so more run concurrently than -parallel allows.
+	slots := make(chan struct{}, 4*runtime.GOMAXPROCS(0))
+	inTurn := func(t *testing.T, name string, test func(*testing.T)) {
+		slots <- struct{}{}
+		defer func() { <-slots }()
+		t.Run(name, test)
+	}
 	var all sync.WaitGroup
 	defer all.Wait()
 	for _, client := range clients.All() {
 		for _, nodes := range []int{1, 3} {
 			all.Go(func() {
 				t.Run(fmt.Sprintf("%s/nodes=%d", client.Name, nodes), func(t *testing.T) {
-					want := probeNewBroker(t, client, nodes)
+					var want result
+					inTurn(t, "new", func(t *testing.T) { want = probeNewBroker(t, client, nodes) })
+					if want == nil {
+						t.Fatal("there is no result to compare with; -run must not exclude the subtest new")
+					}
 					if script := os.Getenv("WEIR_COMPAT_SCRIPT"); script != "" {
 						for i, script := range strings.Split(script, "|") {
-							t.Run(fmt.Sprint("script=", i), func(t *testing.T) { startSuite(t, client, nodes).run(script, want) })
+							inTurn(t, fmt.Sprint("script=", i), func(t *testing.T) { startSuite(t, client, nodes).run(script, want) })
 						}
 						return
 					}
 					for seed := range seeds {
-						t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
+						inTurn(t, fmt.Sprint("seed=", seed), func(t *testing.T) {
 							startSuite(t, client, nodes).run(generate(seed, client.Name, nodes, tests), want)
 						})
 					}
@@ -54,18 +65,12 @@ func TestSuites(t *testing.T) {
 	}
 }
 
-func probeNewBroker(t *testing.T, client clients.Client, nodes int) (want result) {
-	t.Run("new", func(t *testing.T) {
-		got, err := startSuite(t, client, nodes).probe()
-		if err != nil {
-			t.Fatalf("the probe fails on a new broker: %v", err)
-		}
-		want = got
-	})
-	if want == nil {
-		t.Fatal("there is no result to compare with; -run must not exclude the subtest new")
+func probeNewBroker(t *testing.T, client clients.Client, nodes int) result {
+	got, err := startSuite(t, client, nodes).probe()
+	if err != nil {
+		t.Fatalf("the probe fails on a new broker: %v", err)
 	}
-	return want
+	return got
 }
 
 // suite is a broker and its connected clients.
