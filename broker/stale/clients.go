@@ -36,8 +36,12 @@ func (t *Tracker) IsReconnecting(group, id string, since time.Time) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	client, isKnown := t.clientOf[memberOf(group, id)]
-	f := t.faults[client]
-	if !isKnown || f.at.Before(since) {
+	return isKnown && t.isReconnecting(client, since)
+}
+
+func (t *Tracker) isReconnecting(client string, since time.Time) bool {
+	f, ok := t.faults[client]
+	if !ok || f.at.Before(since) {
 		return false
 	}
 	for range t.openConns(client) {

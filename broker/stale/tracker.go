@@ -28,6 +28,8 @@ type Reset struct {
 	Logs        map[Partition]Log // the partitions that existed before it, or that it has created
 	Members     []Member          // those that have survived it
 	Assignments []Assignment
+	// A client that a fault has hit since this time may be reconnecting.
+	FaultsSince time.Time
 	// The lowest leader epoch of a new partition, before and after it. Epochs below NewFloor belong to old logs.
 	OldFloor, NewFloor int32
 }
@@ -200,7 +202,7 @@ func (t *Tracker) End(r *Reset) {
 		x.asked = nil
 	}
 	t.countConsumers(r.Members)
-	t.markPositions()
+	t.markPositions(r.FaultsSince)
 	t.markAssignments(r.Assignments)
 }
 
@@ -240,14 +242,14 @@ func (t *Tracker) countConsumers(members []Member) {
 	}
 }
 
-// markPositions skips closed connections, unless a member that reads the partition has no open one. Otherwise
-// the next test's consumer would inherit the position of one that has ended.
-func (t *Tracker) markPositions() {
+// markPositions skips closed connections, unless a member that reads the partition has no open one, or a fault
+// has hit their client. Otherwise the next test's consumer would inherit the position of one that has ended.
+func (t *Tracker) markPositions(faultsSince time.Time) {
 	t.closed = 0
 	for c := range t.conns {
-		isOpen := c.isOpen()
+		mayContinue := c.isOpen() || t.isReconnecting(c.client, faultsSince)
 		for id, p := range c.positions {
-			if h := t.logs[id]; p.high > h.Unchanged && (isOpen || h.reader(c.client).isReconnecting()) {
+			if h := t.logs[id]; p.high > h.Unchanged && (mayContinue || h.reader(c.client).isReconnecting()) {
 				if !p.isStale {
 					p.before = oldUse{p.use, p.high}
 				}

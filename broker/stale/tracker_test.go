@@ -62,6 +62,8 @@ func play(t *testing.T, story string) {
 			got = tracker.Listed(c, id, true, n[0], now) != n[0]
 		case "committed": // the offset of g, or of the group after the colon
 			tracker.Committed(c, cmp.Or(member, "g"), id, n[0], now)
+		case "fault":
+			tracker.Faulted(name[:1], false, now)
 		case "close":
 			tracker.Closed(c)
 		default:
@@ -135,6 +137,7 @@ func TestStories(t *testing.T) {
 		"new member at the end":               member + "reset; a2 join:n; a2 committed -1; a3 latest 5",
 		"member measures its lag":             member + "pause; pause; pause; pause; pause; reset; a0 committed -1; a1 latest 5",
 		"coordinator is the former leader":    "a1 join:m; a1 fetch 0 3; reset; a2' fetch 0 3; a1 commit:m 3",
+		"cut by a fault":                      "a1 fetch 0 3; a1 fault; a1 close; reset; a2 fetch 3!",
 		"member has rejoined":                 member + "reset; a0 join:n; a0 commit:n 3!",
 
 		"late commit":         member + "reset; a0 commit:m 3!; a2 commit:m 3!; a1 fetch 0 2; a0 commit:m 3!; a0 commit:m 2",
