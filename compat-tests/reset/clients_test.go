@@ -40,7 +40,7 @@ func (s *suite) startTools() {
 	}()
 }
 
-// connect starts the producer and the consumer of an existing topic, unless they are running.
+// connect starts the consumer of an existing topic, unless it is running.
 func (s *suite) connect(topic string) {
 	must := func(err error) {
 		if err != nil {
@@ -49,10 +49,6 @@ func (s *suite) connect(topic string) {
 	}
 	var err error
 	to, ctx := clients.Target{Bootstrap: s.broker.Address}, compat.WaitContext(s.t)
-	if s.producer == nil {
-		s.producer, err = s.client.Producer(s.t, to)
-		must(err)
-	}
 	if s.consumers[topic] != nil {
 		return
 	}
@@ -73,7 +69,7 @@ func (s *suite) disconnect(name string) {
 	if consumer := s.consumers[name]; consumer != nil {
 		_ = consumer.Close()
 		delete(s.consumers, name)
-	} else if name == "producer" {
+	} else if name == "producer" && s.producer != nil {
 		_ = s.producer.Close()
 		s.producer = nil
 	}

@@ -127,8 +127,15 @@ func (s *suite) write(ctx context.Context, topic string, n int) error {
 	return s.control("/records/write", `{"topic":%q,"records":[%s]}`, topic, strings.Join(records, ","))
 }
 
-// send sends n records with the producer under test.
-func (s *suite) send(topic string, n int) error {
+// send sends n records with the producer under test. It starts only now, because a new one could otherwise see
+// the partitions of an auto-created topic too.
+func (s *suite) send(topic string, n int) (err error) {
+	if s.producer == nil {
+		if s.producer, err = s.client.Producer(s.t, clients.Target{Bootstrap: s.broker.Address}); err != nil {
+			s.producer = nil
+			return err
+		}
+	}
 	var records []clients.Record
 	for i := range n {
 		records = append(records, clients.Record{Key: fmt.Sprint("key-", i*i), Value: s.value()})
