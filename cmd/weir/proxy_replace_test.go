@@ -170,7 +170,7 @@ func TestReplacementFails(t *testing.T) {
 	if err := next.Wait(); err != nil {
 		t.Error(err)
 	}
-	if _, err := os.Stat(filepath.Join(r.directory, controlName)); !os.IsNotExist(err) {
+	if _, err := os.Stat(filepath.Join(r.directory, "control")); !os.IsNotExist(err) {
 		t.Error("the socket for commands stays:", err)
 	}
 }

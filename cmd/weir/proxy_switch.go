@@ -6,6 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"weir/cmd/weir/internal/proxyrun"
 	"weir/proxy/file"
 )
 
@@ -31,7 +32,7 @@ Clusters of the proxy that have the same brokers must be switched together.`,
 				return err
 			}
 			return interruptible(func(ctx context.Context) error {
-				report, err := requestSwitch(ctx, directory, args, now)
+				report, err := proxyrun.RequestSwitch(ctx, directory, args, now)
 				if err == nil {
 					_, err = io.WriteString(p.out, report)
 				}

@@ -20,6 +20,7 @@ import (
 
 	"weir/broker"
 	"weir/broker/brokertest"
+	"weir/cmd/weir/internal/proxyrun"
 	"weir/internal/steady"
 	"weir/internal/testport"
 	"weir/proxy"
@@ -30,8 +31,9 @@ import (
 // gateway is a proxy in this process, with a configuration file and a state directory.
 type gateway struct {
 	config  string
+	state   string
 	proxy   *proxy.Proxy
-	control *proxyControl
+	control *proxyrun.Control
 }
 
 // startGateway starts a proxy with clusters, in YAML. Below their standby, STANDBY stands for the
@@ -67,15 +69,17 @@ func (g *gateway) start(t *testing.T) {
 	if g.proxy, err = proxy.Start(proxy.Config{Clusters: f.Clusters, Logger: log}); err != nil {
 		t.Fatal(err)
 	}
-	g.control = &proxyControl{log: log, proxy: g.proxy, copyLimit: time.Minute}
-	if err := g.control.serveIn(f.State); err != nil {
+	g.state = f.State
+	g.control = proxyrun.NewControl(log, g.proxy)
+	g.control.SetCopyLimit(time.Minute)
+	if err := g.control.ServeIn(f.State); err != nil {
 		t.Fatal(err)
 	}
-	g.control.finishSwitches(held)
+	g.control.FinishSwitches(held)
 }
 
 func (g *gateway) stop() {
-	g.control.close()
+	g.control.Close()
 	g.proxy.Close()
 }
 
@@ -324,14 +328,12 @@ func TestSwitchFails(t *testing.T) {
 	})
 	interrupted, cancel := context.WithTimeout(t.Context(), time.Second)
 	defer cancel()
-	if report, err := requestSwitch(interrupted, g.control.directory, []string{"shop"}, false); err == nil {
+	if report, err := proxyrun.RequestSwitch(interrupted, g.state, []string{"shop"}, false); err == nil {
 		t.Errorf("the switch ended before it was interrupted: %s", report)
 	}
 	write(writer)
 	// The proxy notices a moment later that the command has gone.
-	g.control.changing.Lock()
-	g.control.copyLimit = 3 * time.Second
-	g.control.changing.Unlock()
+	g.control.SetCopyLimit(3 * time.Second)
 	refuses("a producer is still writing", "shop")
 	stop()
 	writing.Wait()
@@ -419,7 +421,7 @@ func TestSwitchTogether(t *testing.T) {
 	follower := brokertest.Start(t, brokertest.Set("branch.follow", old.Addr()))
 	awaitTopic(t, follower, "orders")
 	g := startGateway(t, cluster("shop", old.Addr(), follower.Addr(), "")+cluster("office", old.Addr(), follower.Addr(), ""))
-	g.control.copyLimit = 3 * time.Second
+	g.control.SetCopyLimit(3 * time.Second)
 	var addrs []string
 	for line := range strings.SplitSeq(g.proxy.Ready(), "; ") { // proxy shop on ADDRESS for ADDRESS
 		addrs = append(addrs, strings.Fields(line)[3])
@@ -429,7 +431,7 @@ func TestSwitchTogether(t *testing.T) {
 	if out, code := g.switchTo("shop"); code != 1 || !strings.Contains(out, "switch both clusters together") {
 		t.Errorf("exit code %d:\n%s", code, out)
 	}
-	g.control.copyLimit = time.Minute
+	g.control.SetCopyLimit(time.Minute)
 	x.await(100)
 	want := fmt.Sprintf("shop: clients now use %s\noffice: clients now use %[1]s\n", follower.Addr())
 	if out, code := g.switchTo("shop", "office"); code != 0 || !strings.HasSuffix(out, want) {

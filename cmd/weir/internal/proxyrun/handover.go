@@ -1,4 +1,4 @@
-package main
+package proxyrun
 
 import (
 	"cmp"
@@ -24,7 +24,7 @@ const changeLimit = 10 * time.Second
 // handOver handles the request of weir proxy --replace: it sends the listening sockets to the other
 // process. When that process is ready, the main goroutine gets the connection to it, see giveWay.
 // Until then, nothing changes for clients, and the clusters cannot be switched or reloaded.
-func (p *proxyControl) handOver(w http.ResponseWriter, _ *http.Request) {
+func (p *Control) handOver(w http.ResponseWriter, _ *http.Request) {
 	// A changed file and the command often come together, and then the reload is first.
 	for end := time.Now().Add(changeLimit); !p.changing.TryLock(); time.Sleep(changeLimit / 1000) {
 		if time.Now().After(end) || p.running.Err() != nil {
@@ -48,7 +48,7 @@ func (p *proxyControl) handOver(w http.ResponseWriter, _ *http.Request) {
 }
 
 // goOn ends a failed handover.
-func (p *proxyControl) goOn(why error) {
+func (p *Control) goOn(why error) {
 	p.log.Error("another process could not replace this proxy, which continues to run", "error", why.Error())
 	p.proxy.KeepSockets()
 	p.changing.Unlock()
@@ -56,7 +56,7 @@ func (p *proxyControl) goOn(why error) {
 
 // sendSockets answers a request with all listening sockets, and waits until the other process is
 // ready. The caller closes the connection.
-func (p *proxyControl) sendSockets(w http.ResponseWriter) (net.Conn, error) {
+func (p *Control) sendSockets(w http.ResponseWriter) (net.Conn, error) {
 	all, brokers := p.proxy.HandOver()
 	all = append(append(all, p.listener), p.pages.sockets()...)
 	text, err := json.Marshal(inheritance{Sockets: len(all), Brokers: brokers})

@@ -1,4 +1,4 @@
-package main
+package proxyrun
 
 import (
 	"log/slog"
@@ -41,7 +41,7 @@ func TestFailedReloadIsTriedAgain(t *testing.T) {
 	}
 	defer p.Close()
 	r := &runningProxy{
-		log: log, proxy: p, pages: &statusPages{log: log}, control: &proxyControl{log: log, proxy: p},
+		log: log, proxy: p, pages: &statusPages{log: log}, control: &Control{log: log, proxy: p},
 		ports: &rememberedPorts{}, config: config, now: now, seen: now.ReadState(),
 	}
 	defer func() { r.now.Close() }()

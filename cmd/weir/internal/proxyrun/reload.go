@@ -1,4 +1,4 @@
-package main
+package proxyrun
 
 import (
 	"errors"
@@ -18,7 +18,7 @@ type runningProxy struct {
 	log     *slog.Logger
 	proxy   *proxy.Proxy
 	pages   *statusPages
-	control *proxyControl
+	control *Control
 	ports   *rememberedPorts
 
 	config string     // the configuration file; "" if there is none
@@ -60,7 +60,7 @@ func (r *runningProxy) reload(asked bool) {
 	if err := r.ports.moveTo(next.State); err != nil {
 		r.log.Error("cannot save the brokers' ports", "error", err.Error())
 	}
-	if err := r.control.serveIn(next.State); err != nil {
+	if err := r.control.ServeIn(next.State); err != nil {
 		r.log.Error("clusters cannot be switched through the new directory", "error", err.Error())
 	}
 }

@@ -1,4 +1,4 @@
-package main
+package proxyrun
 
 import (
 	"cmp"
@@ -29,9 +29,9 @@ const maxSocketPath = 103
 
 const defaultCopyLimit = 20 * time.Second
 
-// proxyControl serves the commands for a running proxy over HTTP, on a Unix socket. Only the user
+// Control serves the commands for a running proxy over HTTP, on a Unix socket. Only the user
 // of the proxy may write to the socket. So there is no password, and web pages cannot reach it.
-type proxyControl struct {
+type Control struct {
 	log   *slog.Logger
 	proxy *proxy.Proxy
 	// changing is held while the clusters of the proxy change: by a switch, or by a reload.
@@ -49,9 +49,21 @@ type proxyControl struct {
 	stop      context.CancelFunc
 }
 
-// serveIn serves the commands in a state directory, or stops serving them if directory is "". After
+// NewControl returns the control of a proxy. It has no socket until ServeIn is called.
+func NewControl(log *slog.Logger, x *proxy.Proxy) *Control {
+	return &Control{log: log, proxy: x, successors: make(chan net.Conn)}
+}
+
+// SetCopyLimit sets cutover.Switch.CopyLimit for later switches. It waits for a switch in progress.
+func (p *Control) SetCopyLimit(limit time.Duration) {
+	p.changing.Lock()
+	defer p.changing.Unlock()
+	p.copyLimit = limit
+}
+
+// ServeIn serves the commands in a state directory, or stops serving them if directory is "". After
 // an error, the socket stays where it was. No switch may be in progress.
-func (p *proxyControl) serveIn(directory string) error {
+func (p *Control) ServeIn(directory string) error {
 	if directory == p.directory {
 		return nil
 	}
@@ -89,13 +101,13 @@ func (p *proxyControl) serveIn(directory string) error {
 		BaseContext:       func(net.Listener) context.Context { return ctx },
 		ErrorLog:          slog.NewLogLogger(p.log.Handler(), slog.LevelDebug),
 	}
-	go p.server.Serve(l) // close ends it
+	go p.server.Serve(l) // Close ends it
 	return nil
 }
 
-// finishSwitches completes the switches during which the proxy was killed. The clients of these
+// FinishSwitches completes the switches during which the proxy was killed. The clients of these
 // clusters wait.
-func (p *proxyControl) finishSwitches(clusters []string) {
+func (p *Control) FinishSwitches(clusters []string) {
 	if len(clusters) == 0 {
 		return
 	}
@@ -114,8 +126,8 @@ func (p *proxyControl) finishSwitches(clusters []string) {
 	}()
 }
 
-// close stops serving commands. A switch that is in progress is cancelled or completed first.
-func (p *proxyControl) close() {
+// Close stops serving commands. A switch that is in progress is cancelled or completed first.
+func (p *Control) Close() {
 	if p.server == nil {
 		return
 	}
@@ -126,7 +138,7 @@ func (p *proxyControl) close() {
 }
 
 // closeSocket ends the server. It removes the file of the socket, unless another process uses it.
-func (p *proxyControl) closeSocket(remove bool) {
+func (p *Control) closeSocket(remove bool) {
 	l := p.listener
 	if held, ok := l.(*heldListener); ok {
 		l = held.Listener
@@ -168,7 +180,7 @@ func listenForControl(directory string) (net.Listener, error) {
 }
 
 // switchClusters handles the request of weir proxy switch.
-func (p *proxyControl) switchClusters(w http.ResponseWriter, r *http.Request) {
+func (p *Control) switchClusters(w http.ResponseWriter, r *http.Request) {
 	query := r.URL.Query()
 	var report strings.Builder
 	err := errors.New("a switch or a configuration reload is in progress: try again")
@@ -191,8 +203,8 @@ func (p *proxyControl) switchClusters(w http.ResponseWriter, r *http.Request) {
 	fmt.Fprint(w, report.String())
 }
 
-// requestSwitch asks the proxy with a state directory to switch clusters, and returns its report.
-func requestSwitch(ctx context.Context, directory string, clusters []string, now bool) (string, error) {
+// RequestSwitch asks the proxy with a state directory to switch clusters, and returns its report.
+func RequestSwitch(ctx context.Context, directory string, clusters []string, now bool) (string, error) {
 	name := filepath.Join(directory, controlName)
 	client := &http.Client{Transport: &http.Transport{
 		DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {

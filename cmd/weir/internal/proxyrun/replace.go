@@ -1,4 +1,4 @@
-package main
+package proxyrun
 
 import (
 	"bufio"
@@ -32,12 +32,9 @@ type inheritance struct {
 	Brokers []proxy.KnownBroker
 }
 
-var errReplaceNeedsFile = errors.New("--replace requires a YAML file with the key state: it finds the running proxy " +
-	"through that directory")
-
 // predecessor is the running proxy that this process replaces. A nil predecessor stands for none.
 //
-// The running proxy first sends its listening sockets, see proxy_handover.go. This process gets
+// The running proxy first sends its listening sockets, see handover.go. This process gets
 // ready with them, but accepts no connections yet. If anything fails until then, it ends, and the
 // running proxy goes on. After takeOver, this process accepts the connections.
 type predecessor struct {
