@@ -22,6 +22,7 @@ import (
 // it.
 type upstreamConn struct {
 	net.Conn
+	cluster    *cluster  // logs rejections; may be nil
 	addr       string    // host:port that the broker advertises
 	renewLogin time.Time // when to authenticate again (KIP-368); zero means never
 
@@ -86,7 +87,7 @@ func (c *cluster) prepareUpstream(
 			return nil, fmt.Errorf("connect to %s through proxy %s: %w", to, config.Via.Host, err)
 		}
 	}
-	upstream := &upstreamConn{Conn: nc, addr: addr}
+	upstream := &upstreamConn{Conn: nc, cluster: c, addr: addr}
 	if config.UpstreamTLS != nil {
 		secured, err := config.upstreamTLS(addr, serverName)
 		if err != nil {
@@ -157,6 +158,10 @@ func (u *upstreamConn) authenticate(
 		return err
 	}
 	lifetime, err := connect.LogIn(ctx, credentials, u.addr, u.authVersion, roundTrip)
+	if refused, ok := errors.AsType[*connect.RefusedError](err); ok && u.cluster != nil {
+		u.cluster.warnLimited("rejected", "a broker rejected the proxy's credentials", "broker", u.addr,
+			"mechanism", credentials.Name(), "error", refused.Error())
+	}
 	if err != nil {
 		return explainLogin(credentials.Name(), err)
 	}

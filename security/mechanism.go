@@ -22,6 +22,12 @@ type Conversation interface {
 	Challenge(answer []byte) (done bool, token []byte, err error)
 }
 
+// RejectionObserver is a Conversation that learns when a broker rejects its credentials, so that the
+// next one can have others.
+type RejectionObserver interface {
+	Rejected()
+}
+
 // Name implements Mechanism.
 func (c *Credentials) Name() string { return c.Mechanism }
 

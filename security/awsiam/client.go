@@ -3,7 +3,9 @@
 package awsiam
 
 import (
+	"cmp"
 	"context"
+	"crypto/rand"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -12,11 +14,13 @@ import (
 	"net/url"
 	"runtime"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	v4 "github.com/aws/aws-sdk-go-v2/aws/signer/v4"
 	"github.com/aws/aws-sdk-go-v2/config"
+	"github.com/aws/aws-sdk-go-v2/credentials/stscreds"
 
 	"weir/security"
 	"weir/security/jaas"
@@ -28,13 +32,26 @@ const (
 	expires    = "900"        // seconds
 	emptySHA   = "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855"
 	maxRequest = 20 * time.Second // to get credentials
+	// reloadPause limits the requests to STS while a broker rejects all credentials.
+	reloadPause = 5 * time.Second
 )
+
+// sessionName names the sessions of roles for which the user has set no name. The name is part of the
+// principal, and MSK rejects a re-authentication that changes the principal. So it is the same for all
+// renewals, and for all clients of this process: after a reload of the proxy, a new Client
+// re-authenticates the connections of the old one.
+var sessionName = sync.OnceValue(func() string { return "weir-" + rand.Text()[:12] })
 
 // Client signs requests to log in. It implements security.Mechanism, and is safe for concurrent
 // use.
 type Client struct {
-	settings aws.Config
-	now      func() time.Time
+	options []func(*config.LoadOptions) error
+	now     func() time.Time
+
+	mu         sync.Mutex
+	settings   *aws.Config // caches the credentials
+	isRejected bool        // a broker has rejected the credentials of settings
+	reloadedAt time.Time
 }
 
 // New reads the options of IAMLoginModule. It looks for credentials only when a login needs them.
@@ -53,13 +70,43 @@ func New(m jaas.Module) (*Client, error) {
 				"profile, and set awsProfileName to it", name)
 		}
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), maxRequest)
+	return open(options...)
+}
+
+func open(options ...func(*config.LoadOptions) error) (*Client, error) {
+	c := &Client{now: time.Now, options: append(options,
+		config.WithWebIdentityRoleCredentialOptions(func(o *stscreds.WebIdentityRoleOptions) {
+			o.RoleSessionName = cmp.Or(o.RoleSessionName, sessionName())
+		}),
+		config.WithAssumeRoleCredentialOptions(func(o *stscreds.AssumeRoleOptions) {
+			o.RoleSessionName = cmp.Or(o.RoleSessionName, sessionName())
+		}),
+	)}
+	if _, err := c.loadSettings(context.Background()); err != nil {
+		return nil, err
+	}
+	return c, nil
+}
+
+// loadSettings returns the current configuration. After a rejection, it reads it again: the SDK never
+// rereads a credentials file, and keeps a revoked session until it expires.
+func (c *Client) loadSettings(ctx context.Context) (*aws.Config, error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.settings != nil && (!c.isRejected || c.now().Sub(c.reloadedAt) < reloadPause) {
+		return c.settings, nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, maxRequest)
 	defer cancel()
-	settings, err := config.LoadDefaultConfig(ctx, options...)
+	settings, err := config.LoadDefaultConfig(ctx, c.options...)
 	if err != nil {
 		return nil, fmt.Errorf("AWS configuration: %w", err)
 	}
-	return &Client{settings, time.Now}, nil
+	if c.isRejected {
+		c.reloadedAt = c.now()
+	}
+	c.settings, c.isRejected = &settings, false
+	return c.settings, nil
 }
 
 // Name implements security.Mechanism.
@@ -67,16 +114,19 @@ func (*Client) Name() string { return Mechanism }
 
 // Prepare looks for credentials.
 func (c *Client) Prepare(ctx context.Context) error {
-	_, err := c.credentials(ctx)
+	settings, err := c.loadSettings(ctx)
+	if err == nil {
+		_, err = retrieve(ctx, settings)
+	}
 	return err
 }
 
-// credentials returns the current credentials. The text is all that is left of an error: callers
+// retrieve returns the current credentials. The text is all that is left of an error: callers
 // must not take it for an error of their own connection.
-func (c *Client) credentials(ctx context.Context) (aws.Credentials, error) {
+func retrieve(ctx context.Context, settings *aws.Config) (aws.Credentials, error) {
 	ctx, cancel := context.WithTimeout(ctx, maxRequest)
 	defer cancel()
-	found, err := c.settings.Credentials.Retrieve(ctx)
+	found, err := settings.Credentials.Retrieve(ctx)
 	if err != nil {
 		return found, errors.New("no AWS credentials: " + strings.ReplaceAll(err.Error(), "\n", " "))
 	}
@@ -89,19 +139,20 @@ func (c *Client) Authenticate(ctx context.Context, address string) (security.Con
 	if err != nil {
 		return nil, nil, err
 	}
-	region := regionOf(host)
-	if region == "" {
-		region = c.settings.Region
+	settings, err := c.loadSettings(ctx)
+	if err != nil {
+		return nil, nil, err
 	}
+	region := cmp.Or(regionOf(host), settings.Region)
 	if region == "" {
 		return nil, nil, fmt.Errorf("%s does not contain an AWS region: set AWS_REGION", host)
 	}
-	found, err := c.credentials(ctx)
+	found, err := retrieve(ctx, settings)
 	if err != nil {
 		return nil, nil, err
 	}
 	token, err := sign(ctx, found, host, region, c.now())
-	return conversation{}, token, err
+	return conversation{c, settings}, token, err
 }
 
 // regionOf returns the region in the name of a broker, such as
@@ -136,7 +187,19 @@ func sign(ctx context.Context, by aws.Credentials, host, region string, now time
 	return json.Marshal(message)
 }
 
-type conversation struct{}
+type conversation struct {
+	client   *Client
+	settings *aws.Config // whose credentials have signed the token
+}
+
+// Rejected implements security.RejectionObserver. A late rejection of replaced credentials has no effect.
+func (v conversation) Rejected() {
+	v.client.mu.Lock()
+	defer v.client.mu.Unlock()
+	if v.client.settings == v.settings {
+		v.client.isRejected = true
+	}
+}
 
 // Challenge implements security.Conversation. The broker answers with the id of the request.
 func (conversation) Challenge(answer []byte) (done bool, token []byte, err error) {

@@ -29,6 +29,11 @@ const (
 // credentials sets the only credentials of a test. Nothing is asked for others.
 func credentials(t *testing.T) {
 	t.Helper()
+	for _, variable := range os.Environ() { // also the addresses of a container's credentials
+		if name, _, _ := strings.Cut(variable, "="); strings.HasPrefix(name, "AWS_") {
+			t.Setenv(name, "")
+		}
+	}
 	none := filepath.Join(t.TempDir(), "none")
 	for name, value := range map[string]string{
 		"AWS_EC2_METADATA_DISABLED": "true", "AWS_CONFIG_FILE": none, "AWS_SHARED_CREDENTIALS_FILE": none, "AWS_PROFILE": "",

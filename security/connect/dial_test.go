@@ -173,3 +173,23 @@ func TestEndlessLogin(t *testing.T) {
 }
 
 var _ security.Mechanism = (*security.Credentials)(nil)
+
+type observingConversation struct {
+	security.Conversation
+	isRejected bool
+}
+
+func (c *observingConversation) Rejected() { c.isRejected = true }
+
+// A mechanism learns of a broker's rejection, and takes no failed connection for one.
+func TestConversationLearnsOfRejection(t *testing.T) {
+	for _, failure := range []error{nil, io.ErrUnexpectedEOF} {
+		var c observingConversation
+		_, err := connect.Converse(&c, nil, 1, func(kmsg.Request) (kmsg.Response, error) {
+			return &kmsg.SASLAuthenticateResponse{ErrorCode: 58}, failure
+		})
+		if err == nil || c.isRejected != (failure == nil) {
+			t.Errorf("after %v: rejected %t, error %v", failure, c.isRejected, err)
+		}
+	}
+}

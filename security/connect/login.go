@@ -135,6 +135,9 @@ func Converse(c security.Conversation, token []byte, version int16, send Send) (
 		}
 		r := response.(*kmsg.SASLAuthenticateResponse)
 		if r.ErrorCode != 0 {
+			if observer, ok := c.(security.RejectionObserver); ok {
+				observer.Rejected()
+			}
 			refused := &RefusedError{Code: protocol.Code(r.ErrorCode)}
 			if r.ErrorMessage != nil {
 				refused.Message = *r.ErrorMessage
