@@ -206,7 +206,9 @@ func unclear(c *Contact) Problem {
 	case c.Failed <= Versions && closed(c.Err):
 		return Problem{ClosedAtOnce,
 			fmt.Sprintf("%s accepts connections and closes them immediately.", c.Address),
-			"If the broker runs in a container, the published port leads to nothing: let the " +
+			"If it is a proxy, it cannot reach its brokers, or they reject its credentials: see its log, or " +
+				"run weir proxy check with --from. " +
+				"If it is a container's published port, that may lead to nothing: let the " +
 				"broker listen on all " +
 				"addresses of the container (listeners=PLAINTEXT://0.0.0.0:9092), and publish " +
 				"the port that it " +

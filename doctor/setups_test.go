@@ -151,6 +151,8 @@ func TestWrongPorts(t *testing.T) {
 		"a web server": {view: home(web), want: NotKafka, change: "listeners"},
 		"a published port to nowhere": {view: home(listen(t, func(nc net.Conn) { nc.Close() })), want: ClosedAtOnce,
 			change: "listeners=PLAINTEXT://0.0.0.0:9092"},
+		"a proxy that its brokers reject": {view: home(listen(t, func(nc net.Conn) { nc.Close() })), want: ClosedAtOnce,
+			change: "they reject its credentials"},
 		"a controller": {view: home(controllerOf(t, b.Addr())), want: ControllerPort, change: "--bootstrap-controller"},
 	} {
 		t.Run(name, func(t *testing.T) { s.check(t) })
