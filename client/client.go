@@ -121,11 +121,8 @@ func options(
 	return append(opts, secure...), nil
 }
 
-// bootstrap reads a list of host:port.
-func bootstrap(
-	servers string, lookUp func(host string) ([]string, error),
-) ([]string, error) {
-	var seeds []string
+// SplitServers returns the addresses in a value of bootstrap.servers, without prefixes such as SASL_SSL://.
+func SplitServers(servers string) (addresses []string) {
 	for s := range strings.SplitSeq(servers, ",") {
 		s = strings.TrimSpace(s)
 		if s == "" {
@@ -134,6 +131,17 @@ func bootstrap(
 		if _, after, ok := strings.Cut(s, "://"); ok {
 			s = after
 		}
+		addresses = append(addresses, s)
+	}
+	return addresses
+}
+
+// bootstrap reads a list of host:port.
+func bootstrap(
+	servers string, lookUp func(host string) ([]string, error),
+) ([]string, error) {
+	var seeds []string
+	for _, s := range SplitServers(servers) {
 		host, port, err := net.SplitHostPort(s)
 		if err != nil || host == "" || port == "" {
 			return nil, creation(configException, "Invalid url in bootstrap.servers: "+s)

@@ -32,9 +32,13 @@ func (s Source) Load() (Properties, error) {
 	if err != nil {
 		return nil, fmt.Errorf("cannot read %s: %w", s.File, err)
 	}
+	if err := p.expandEnvironment(); err != nil {
+		return nil, fmt.Errorf("%s: %w", s.File, err)
+	}
 	if p["sasl.username"] != "" && p.LacksCredentials() {
 		return nil, fmt.Errorf("%s: sasl.username is a librdkafka config; set sasl.mechanism and sasl.jaas.config "+
-			"as for Kafka's Java client", s.File)
+			"as for Kafka's Java client, such as sasl.mechanism=PLAIN and sasl.jaas.config="+
+			`org.apache.kafka.common.security.plain.PlainLoginModule required username="USER" password="PASSWORD";`, s.File)
 	}
 	if s.Warnings != nil && s.Server == "" && p["bootstrap.servers"] == "" {
 		if keys := slices.DeleteFunc(slices.Sorted(maps.Keys(p)), isOtherKey); len(keys) > 0 {

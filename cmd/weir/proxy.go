@@ -19,7 +19,8 @@ var errReplaceNeedsFile = errors.New("--replace requires a YAML file with the ke
 	"through that directory")
 
 func proxyCommand(p process) *cobra.Command {
-	var v proxy.Cluster
+	var upstream proxyFlags
+	v := &upstream.cluster
 	var config, status, record string
 	var replace bool
 	c := &cobra.Command{
@@ -27,22 +28,19 @@ func proxyCommand(p process) *cobra.Command {
 		Short: "Run a proxy in front of Kafka clusters",
 		Long: `Run a proxy in front of a Kafka cluster. Clients connect to the proxy and see only its addresses.
 
-Each broker gets its own port: --base-port plus the broker id. For several clusters, TLS, SASL or
-filters, write a YAML file. The proxy reloads the file when it changes and on SIGHUP.`,
+Each broker gets its own port: --base-port plus the broker id. With --command-config, the proxy
+connects with the TLS and SASL of a client's properties file, and its own clients need neither. For
+several clusters, filters, or TLS and SASL for clients, write a YAML file. The proxy reloads either
+file when it changes and on SIGHUP.`,
 		Example: `  weir proxy --upstream kafka-1:9092,kafka-2:9092 --listen 127.0.0.1:19092
+  weir proxy --command-config client.properties
   weir proxy proxy.yaml
   weir proxy proxy.yaml --replace
   weir proxy check proxy.yaml`,
 		Args: cobra.MaximumNArgs(1),
 	}
 	f := c.Flags()
-	f.StringSliceVar(&v.Upstream, "upstream", nil, "`host:port` of one or more brokers of the cluster")
-	f.StringVar(&v.Listen, "listen", "127.0.0.1:19092", "the bootstrap `host:port` for clients")
-	f.IntVar(&v.BasePort, "base-port", 0, "`port` of the broker with id 0; 0 means one above the port of --listen, "+
-		"and -1 any free ports")
-	f.BoolVar(&v.Single, "single", false, "serve all brokers at the address of --listen; SASL cannot pass through")
-	f.StringVar(&v.Advertise, "advertise", "", "`host` or host:port that the proxy advertises to clients "+
-		"(default: the address at which a client has reached the proxy)")
+	upstream.add(c)
 	f.BoolVar(&v.PassUnknown, "pass-unknown", false,
 		"forward requests that the proxy does not know; their responses can contain broker addresses")
 	f.StringVar(&status, "status", "", "`host:port` for the endpoints /metrics, /healthz and /readyz "+
@@ -60,28 +58,61 @@ filters, write a YAML file. The proxy reloads the file when it changes and on SI
 			return fmt.Errorf("--log-format %s: use text or json", p.logFormat)
 		}
 		obeyMemoryLimit()
-		if config == "" {
-			switch {
-			case replace:
-				return errReplaceNeedsFile
-			case len(v.Upstream) == 0:
-				return errors.New("proxy requires --upstream host:port or a YAML file")
+		if config != "" {
+			if err := rejectBesideYAML(c, config); err != nil {
+				return err
 			}
-			if status != "" {
-				v.Reserved = []string{status}
-			}
-			return proxyrun.Run(p.proxyOptions(record), &file.File{Clusters: []proxy.Cluster{v}, Status: status})
+			return proxyrun.RunFile(p.proxyOptions(record), file.Source{Name: config}, replace)
 		}
-		for _, name := range []string{"upstream", "listen", "base-port", "single", "advertise", "pass-unknown",
-			"status"} {
-			if f.Changed(name) {
-				return fmt.Errorf("--%s cannot be combined with a YAML file: set it in %s", name, config)
-			}
+		if status != "" {
+			v.Reserved = []string{status}
 		}
-		return proxyrun.RunFile(p.proxyOptions(record), config, replace)
+		switch {
+		case replace:
+			return errReplaceNeedsFile
+		case upstream.clientConfig != "":
+			from := file.Source{Name: upstream.clientConfig, Cluster: v, Status: status}
+			return proxyrun.RunFile(p.proxyOptions(record), from, false)
+		case len(v.Upstream) == 0:
+			return errors.New("proxy requires --upstream host:port, --command-config or a YAML file")
+		}
+		return proxyrun.Run(p.proxyOptions(record), &file.File{Clusters: []proxy.Cluster{*v}, Status: status})
 	}
 	c.AddCommand(proxySwitchCommand(p), proxyCheckCommand(p))
 	return c
+}
+
+// proxyFlags describe the only cluster of a proxy without a YAML file.
+type proxyFlags struct {
+	cluster      proxy.Cluster
+	clientConfig string
+}
+
+func (x *proxyFlags) add(c *cobra.Command) {
+	f, v := c.Flags(), &x.cluster
+	f.StringVar(&x.clientConfig, "command-config", "", "connect to the cluster with the bootstrap servers, TLS and "+
+		"SASL of this client properties `file`; clients of the proxy use plaintext")
+	f.StringSliceVar(&v.Upstream, "upstream", nil, "`host:port` of one or more brokers of the cluster")
+	f.StringVar(&v.Listen, "listen", "127.0.0.1:19092", "the bootstrap `host:port` for clients")
+	f.IntVar(&v.BasePort, "base-port", 0, "`port` of the broker with id 0; 0 means one above the port of --listen, "+
+		"and -1 any free ports")
+	f.BoolVar(&v.Single, "single", false, "serve all brokers at the address of --listen; SASL cannot pass through")
+	f.StringVar(&v.Advertise, "advertise", "", "`host` or host:port that the proxy advertises to clients "+
+		"(default: the address at which a client has reached the proxy)")
+}
+
+// rejectBesideYAML returns an error if a flag is set that the YAML file config replaces.
+func rejectBesideYAML(c *cobra.Command, config string) error {
+	if c.Flags().Changed("command-config") {
+		return fmt.Errorf("--command-config cannot be combined with a YAML file: set upstream and "+
+			"upstream-sasl.settings-file in %s", config)
+	}
+	for _, name := range []string{"upstream", "listen", "base-port", "single", "advertise", "pass-unknown", "status"} {
+		if c.Flags().Changed(name) {
+			return fmt.Errorf("--%s cannot be combined with a YAML file: set it in %s", name, config)
+		}
+	}
+	return nil
 }
 
 // proxyOptions connects a proxy to this process.

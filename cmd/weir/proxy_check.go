@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"strings"
@@ -19,23 +20,40 @@ const reachLimit = 2 * time.Second
 
 func proxyCheckCommand(p process) *cobra.Command {
 	var from string
+	var upstream proxyFlags
 	c := &cobra.Command{
-		Use:   "check proxy.yaml",
+		Use:   "check [proxy.yaml]",
 		Short: "Validate a configuration file and report every error with its line",
 		Long: `Validate a configuration file and report every error with its line.
 
 If the file has several clusters, the command requests their metadata to find out whether two
 clusters need the same port. It ignores clusters that do not respond.
 
-With --from, the command also prints the advertised addresses, and connects to them.`,
+With --from, the command also prints the advertised addresses, and connects to them. It fails if a
+broker rejects the proxy's credentials.
+
+Instead of a YAML file, the command takes --command-config, with the other flags of weir proxy that
+set addresses.`,
 		Example: `  weir proxy check proxy.yaml
-  weir proxy check proxy.yaml --from proxy.example`,
-		Args: cobra.ExactArgs(1),
+  weir proxy check proxy.yaml --from proxy.example
+  weir proxy check --command-config client.properties --from 127.0.0.1`,
+		Args: cobra.MaximumNArgs(1),
 	}
+	upstream.add(c)
 	c.Flags().StringVar(&from, "from", "", "also show the addresses advertised to clients that reach the proxy "+
 		"at this `host`")
 	c.RunE = func(c *cobra.Command, args []string) error {
-		hints, err := file.CheckPorts(c.Context(), args[0])
+		source := file.Source{Name: upstream.clientConfig, Cluster: &upstream.cluster}
+		if len(args) > 0 {
+			if err := rejectBesideYAML(c, args[0]); err != nil {
+				return err
+			}
+			source = file.Source{Name: args[0]}
+		}
+		if source.Name == "" {
+			return errors.New("proxy check requires a YAML file or --command-config")
+		}
+		hints, err := source.CheckPorts(c.Context())
 		for _, hint := range hints {
 			fmt.Fprintln(p.err, hint)
 		}
@@ -43,11 +61,14 @@ With --from, the command also prints the advertised addresses, and connects to t
 			return err
 		}
 		if from != "" {
-			if err := showClientAddresses(c.Context(), p, args[0], from); err != nil {
+			if err := showClientAddresses(c.Context(), p, source, from); err != nil {
+				return err
+			}
+			if err := source.CheckLogins(c.Context()); err != nil {
 				return err
 			}
 		}
-		_, err = fmt.Fprintf(p.out, "%s: ok\n", args[0])
+		_, err = fmt.Fprintf(p.out, "%s: ok\n", source.Name)
 		return err
 	}
 	return c
@@ -55,11 +76,11 @@ With --from, the command also prints the advertised addresses, and connects to t
 
 // showClientAddresses prints the addresses that clients are told, and says which of them lead
 // nowhere.
-func showClientAddresses(ctx context.Context, p process, config, from string) error {
+func showClientAddresses(ctx context.Context, p process, source file.Source, from string) error {
 	if strings.ContainsAny(from, "/, ") || strings.Contains(from, ":") && net.ParseIP(from) == nil {
 		return fmt.Errorf("--from %s: specify the host at which clients reach the proxy, without a port", from)
 	}
-	clusters, err := file.ListClientAddresses(ctx, config, from)
+	clusters, err := source.ListClientAddresses(ctx, from)
 	if err != nil {
 		return err
 	}

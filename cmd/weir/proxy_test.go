@@ -22,7 +22,7 @@ func TestProxyErrors(t *testing.T) {
 		args []string
 		want string
 	}{
-		{[]string{"proxy"}, "weir: proxy requires --upstream host:port or a YAML file\n"},
+		{[]string{"proxy"}, "weir: proxy requires --upstream host:port, --command-config or a YAML file\n"},
 		{[]string{"proxy", "--upstream", "x"}, `weir: cluster "": invalid upstream "x": want host:port` + "\n"},
 		{[]string{"proxy", "--config", "/none"}, "weir: open /none: no such file or directory\n"},
 		{[]string{"proxy", "--config", bad, "--single"},

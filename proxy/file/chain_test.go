@@ -55,8 +55,8 @@ func TestHintForShareFetch(t *testing.T) {
 		"{keys: [Fetch, ShareFetch], clients: [c], topics: [a]}": false,
 		"{keys: [Fetch], topics: [a]}, {keys: [ShareFetch]}":     false,
 	} {
-		hints := must(CheckPorts(t.Context(), write(t,
-			"clusters: [{upstream: ['127.0.0.1:1'], listen: '127.0.0.1:0', filters: ["+accessEntry(rules)+"]}]")))
+		hints := must(Source{Name: write(t,
+			"clusters: [{upstream: ['127.0.0.1:1'], listen: '127.0.0.1:0', filters: ["+accessEntry(rules)+"]}]")}.CheckPorts(t.Context()))
 		if strings.Contains(strings.Join(hints, "\n"), "add ShareFetch") != want {
 			t.Errorf("%s: %q", rules, hints)
 		}

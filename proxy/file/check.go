@@ -3,7 +3,6 @@ package file
 import (
 	"context"
 	"fmt"
-	"log/slog"
 
 	"weir/proxy"
 	"weir/security"
@@ -12,7 +11,7 @@ import (
 // Check validates a configuration file as Read does, but writes no files. It also rejects mistakes
 // with which the proxy can still run, such as a rule that cannot match.
 func Check(name string) error {
-	f, err := readConfig(name, &File{checking: true, log: slog.New(slog.DiscardHandler)})
+	f, err := Source{Name: name}.readForCheck()
 	if err != nil {
 		return err
 	}
@@ -22,8 +21,8 @@ func Check(name string) error {
 
 // ListClientAddresses returns what clients are told that reach the proxy at host, see
 // proxy.ListClientAddresses. It writes no files.
-func ListClientAddresses(ctx context.Context, name, host string) ([]proxy.ClientAddresses, error) {
-	f, err := readConfig(name, &File{checking: true, log: slog.New(slog.DiscardHandler)})
+func (s Source) ListClientAddresses(ctx context.Context, host string) ([]proxy.ClientAddresses, error) {
+	f, err := s.readForCheck()
 	if err != nil {
 		return nil, err
 	}
@@ -38,8 +37,9 @@ func ListClientAddresses(ctx context.Context, name, host string) ([]proxy.Client
 // CheckPorts is like Check. It also asks the clusters for their brokers, to find out whether
 // several clusters need the same port. hints are about clusters that work, but not at once or not
 // at the usual ports, and about certificates that cannot be used.
-func CheckPorts(ctx context.Context, name string) (hints []string, err error) {
-	f, err := readConfig(name, &File{checking: true, log: slog.New(slog.DiscardHandler)})
+func (s Source) CheckPorts(ctx context.Context) (hints []string, err error) {
+	name := s.Name
+	f, err := s.readForCheck()
 	if err != nil {
 		return nil, err
 	}
@@ -58,20 +58,21 @@ func CheckPorts(ctx context.Context, name string) (hints []string, err error) {
 				continue
 			}
 			for _, note := range t.Notes() {
-				hints = append(hints, fmt.Sprintf("%s:%d: %s", name, f.lines[v.Name], note))
+				hints = append(hints, Problem{f.lines[v.Name], note}.in(name))
 			}
 		}
 	}
 	for _, hint := range f.hints {
-		hints = append(hints, fmt.Sprintf("%s:%d: %s", name, hint.Line, hint.Text))
+		hints = append(hints, hint.in(name))
 	}
+	hints = append(hints, f.clientWarnings...)
 	problems := f.warnings
 	for _, p := range found {
 		line := f.lines[p.Cluster]
 		if p.Refused {
 			problems = append(problems, Problem{line, p.Error()})
 		} else {
-			hints = append(hints, fmt.Sprintf("%s:%d: %v", name, line, p))
+			hints = append(hints, Problem{line, p.Error()}.in(name))
 		}
 	}
 	return hints, joinProblems(name, problems)

@@ -24,6 +24,14 @@ func (p Problem) Error() string {
 	return fmt.Sprintf("line %d: %s", p.Line, p.Text)
 }
 
+// in describes the problem as one of the file name.
+func (p Problem) in(name string) string {
+	if p.Line == 0 {
+		return name + ": " + p.Text
+	}
+	return fmt.Sprintf("%s:%d: %s", name, p.Line, p.Text)
+}
+
 // decoder collects problems while a file is decoded.
 type decoder struct {
 	problems []Problem

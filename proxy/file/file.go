@@ -31,6 +31,7 @@ type File struct {
 	// DrainTime is how long the proxy goes on after the signal to stop, see proxy.Drain.
 	DrainTime time.Duration
 
+	source   Source
 	lines    map[string]int               // of the clusters, by name
 	names    []string                     // the configuration file and all files that it names
 	states   []string                     // the fileState of each of these files when it was read
@@ -39,6 +40,8 @@ type File struct {
 	checking bool
 	warnings []Problem // see addWarning
 	hints    []Problem // what works in another way than its author may expect
+	// clientWarnings are the warnings that the commands print for the same properties files.
+	clientWarnings []string
 	// The keys of token issuers, by URL: those of this file, and those that were in use before.
 	keys, knownKeys map[string]oauth.Keys
 	log             *slog.Logger
@@ -59,16 +62,25 @@ func Read(name string) (*File, error) { return ReadLogged(name, slog.New(slog.Di
 // ReadLogged is like Read. It logs the mistakes that only Check rejects, and later problems with
 // what the file names, such as the keys of a token issuer.
 func ReadLogged(name string, log *slog.Logger) (*File, error) {
-	return readConfig(name, &File{log: log})
+	return Source{Name: name}.Read(log)
 }
 
 // ReadAgain reads the same file again. If a token issuer is down, its keys stay in use.
 func (f *File) ReadAgain() (*File, error) {
-	return readConfig(f.names[0], &File{log: f.log, knownKeys: f.keys})
+	return readConfig(f.source, &File{log: f.log, knownKeys: f.keys})
 }
 
 // readConfig reads a configuration file into f.
-func readConfig(name string, f *File) (*File, error) {
+func readConfig(from Source, f *File) (*File, error) {
+	name := from.Name
+	f.source = from
+	if from.Cluster != nil {
+		if err := f.readClientCluster(); err != nil {
+			return nil, err
+		}
+		f.logWarnings(name)
+		return f, nil
+	}
 	text, err := f.readFile(name)
 	if err != nil {
 		return nil, err
@@ -90,11 +102,7 @@ func joinProblems(name string, problems []Problem) error {
 	slices.SortStableFunc(problems, func(a, b Problem) int { return a.Line - b.Line })
 	var errs []error
 	for _, p := range problems {
-		if p.Line == 0 {
-			errs = append(errs, fmt.Errorf("%s: %s", name, p.Text))
-		} else {
-			errs = append(errs, fmt.Errorf("%s:%d: %s", name, p.Line, p.Text))
-		}
+		errs = append(errs, errors.New(p.in(name)))
 	}
 	return errors.Join(errs...)
 }
@@ -248,6 +256,8 @@ func (f *File) loadUpstreamSASL(
 	key := "password"
 	if c != nil && c.PasswordFile != "" {
 		key = "password-file"
+	} else if c != nil && c.PasswordEnv != "" {
+		key = "password-env"
 	}
 	return f.loadCredentials(d, c, lineOf(n, "upstream-sasl", key)), nil
 }
@@ -283,7 +293,7 @@ func (f *File) loadTLS(d *decoder, c certificates, files security.TLSFiles, line
 			f.noteFile(name)
 		}
 	}
-	password, err := f.readPassword("key-password", c.KeyPassword, c.KeyPasswordFile)
+	password, err := f.readPassword("key-password", c.KeyPassword, c.KeyPasswordFile, c.KeyPasswordEnv)
 	if err != nil {
 		d.addProblem(line, "%v", err)
 		return nil

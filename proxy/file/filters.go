@@ -1,6 +1,7 @@
 package file
 
 import (
+	"fmt"
 	"io"
 	"maps"
 	"os"
@@ -85,13 +86,13 @@ func newAuditFilter(f *File, c auditConfig) (*audit.Filter, error) {
 }
 
 func newMaskFilter(f *File, c mask.Config) (*mask.Filter, error) {
-	secret, err := f.readPassword("secret", c.Secret, c.SecretFile)
+	secret, err := f.readPassword("secret", c.Secret, c.SecretFile, c.SecretEnv)
 	if err != nil {
 		return nil, err
 	}
 	c.Secret = secret
 	if c.PasswordFile != "" {
-		if c.Password, err = f.readPassword("password", "", c.PasswordFile); err != nil {
+		if c.Password, err = f.readPassword("password", "", c.PasswordFile, ""); err != nil {
 			return nil, err
 		}
 	}
@@ -100,14 +101,19 @@ func newMaskFilter(f *File, c mask.Config) (*mask.Filter, error) {
 
 func newSchemasFilter(f *File, c schemas.Config) (_ *schemas.Filter, err error) {
 	if c.PasswordFile != "" {
-		if c.Password, err = f.readPassword("password", "", c.PasswordFile); err != nil {
+		if c.Password, err = f.readPassword("password", "", c.PasswordFile, ""); err != nil {
 			return nil, err
 		}
 	}
 	return schemas.New(c)
 }
 
-func newEncryptFilter(f *File, c encrypt.Config) (*encrypt.Filter, error) {
+func newEncryptFilter(f *File, c encrypt.Config) (_ *encrypt.Filter, err error) {
+	if v := c.Vault; v != nil && v.TokenEnv != "" {
+		if v.Token, err = f.readPassword("token", v.Token, v.TokenFile, v.TokenEnv); err != nil {
+			return nil, fmt.Errorf("vault: %w", err)
+		}
+	}
 	return encrypt.New(c, f.readFile, f.log)
 }
 

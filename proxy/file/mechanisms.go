@@ -43,21 +43,18 @@ func (f *File) readSettings(name string) (security.Setting, error) {
 		return nil, err
 	}
 	f.settings[name] = source.Values
-	return func(setting string) (string, bool) {
-		v, ok := source.Values[setting]
-		return v, ok
-	}, nil
+	return lookUpIn(source.Values), nil
 }
 
 // loadMechanism returns the mechanism with which the proxy logs in to the brokers, from a file with
 // the settings of a Kafka client.
 func (f *File) loadMechanism(d *decoder, c *credentials, line int) security.Mechanism {
-	get, err := f.readSettings(c.SettingsFile)
-	if err == nil && (c.Mechanism != "" || c.User != "" || c.Password != "" || c.PasswordFile != "") {
+	get, err := f.readClientSettings(c.SettingsFile)
+	if err == nil && (c.Mechanism != "" || c.User != "" || c.Password != "" || c.PasswordFile != "" || c.PasswordEnv != "") {
 		err = errors.New("it replaces all other keys: remove them")
 	}
-	if err == nil && !slices.Contains([]string{"", "PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL"}, securityProtocol(get)) {
-		err = fmt.Errorf("security.protocol=%s is invalid: use SASL_SSL or SASL_PLAINTEXT", securityProtocol(get))
+	if err == nil {
+		_, err = checkedProtocol(get)
 	}
 	var m security.Mechanism
 	if err == nil {

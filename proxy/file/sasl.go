@@ -3,12 +3,14 @@ package file
 import (
 	"errors"
 	"fmt"
+	"os"
 	"reflect"
 	"slices"
 	"strings"
 
 	"go.yaml.in/yaml/v3"
 
+	"weir/internal/lazyregexp"
 	"weir/internal/textfile"
 	"weir/proxy"
 	"weir/security"
@@ -84,7 +86,7 @@ func (f *File) addDirectory(d *decoder, to *proxy.SASL, c *directory, line int) 
 		return to
 	}
 	ca := f.loadTLS(d, certificates{CA: c.CA}, security.TLSFiles{}, line)
-	password, err := f.readPassword("bind-password", "", c.BindPasswordFile)
+	password, err := f.readPassword("bind-password", "", c.BindPasswordFile, c.BindPasswordEnv)
 	if ca == nil || err != nil {
 		if err != nil {
 			d.addProblem(line, "ldap: %v", err)
@@ -175,7 +177,7 @@ func (f *File) readPasswords(listed []user, n *yaml.Node) ([]security.User, []Pr
 	users := make([]security.User, len(listed))
 	var problems []Problem
 	for i, u := range listed {
-		password, err := f.readPassword("password", u.Password, u.PasswordFile)
+		password, err := f.readPassword("password", u.Password, u.PasswordFile, u.PasswordEnv)
 		if err == nil && u.Password != "" && u.PasswordFile != "" {
 			err = errors.New("password and password-file are both set: remove one")
 		}
@@ -192,7 +194,7 @@ func (f *File) loadCredentials(d *decoder, c *credentials, line int) *security.C
 	if c == nil {
 		return nil
 	}
-	password, err := f.readPassword("password", c.Password, c.PasswordFile)
+	password, err := f.readPassword("password", c.Password, c.PasswordFile, c.PasswordEnv)
 	if err != nil {
 		d.addProblem(line, "%v", err)
 		return nil
@@ -200,9 +202,12 @@ func (f *File) loadCredentials(d *decoder, c *credentials, line int) *security.C
 	return &security.Credentials{Mechanism: c.Mechanism, User: c.User, Password: password}
 }
 
-// readPassword returns the password that is stated below a key, or in a file that the key with the
-// suffix -file names.
-func (f *File) readPassword(key, stated, file string) (string, error) {
+// readPassword returns the password that is stated below a key, or in the file that the key with the
+// suffix -file names, or in the environment variable that the key with the suffix -env names.
+func (f *File) readPassword(key, stated, file, variable string) (string, error) {
+	if variable != "" {
+		return readVariable(key, variable, stated != "" || file != "")
+	}
 	if file == "" {
 		if strings.Contains(stated, "${") {
 			return "", errVariable(key)
@@ -214,4 +219,20 @@ func (f *File) readPassword(key, stated, file string) (string, error) {
 		return "", fmt.Errorf("%s-file: %w", key, err)
 	}
 	return strings.TrimRight(textfile.Secret(text), "\r\n"), nil
+}
+
+var variableName = lazyregexp.New(`^[A-Za-z_][A-Za-z0-9_]*$`)
+
+// readVariable returns the secret in an environment variable. hasOther means that another key sets it too.
+func readVariable(key, variable string, hasOther bool) (string, error) {
+	secret := os.Getenv(variable)
+	switch {
+	case hasOther:
+		return "", fmt.Errorf("%[1]s-env cannot be combined with %[1]s or %[1]s-file: keep one", key)
+	case secret != "":
+		return secret, nil
+	case !variableName().MatchString(variable): // it may be the secret itself
+		return "", fmt.Errorf("%s-env: want the name of an environment variable, without $", key)
+	}
+	return "", fmt.Errorf("%s-env: the environment variable %s is not set, or empty", key, variable)
 }

@@ -101,6 +101,7 @@ type certificates struct {
 
 	KeyPassword     string `yaml:"key-password"`
 	KeyPasswordFile string `yaml:"key-password-file"`
+	KeyPasswordEnv  string `yaml:"key-password-env"`
 }
 
 type sasl struct {
@@ -125,12 +126,14 @@ type directory struct {
 	GroupAttribute string `yaml:"group-attribute"`
 
 	BindPasswordFile string `yaml:"bind-password-file"`
+	BindPasswordEnv  string `yaml:"bind-password-env"`
 }
 
 type user struct {
 	Name         string `yaml:"name"`
 	Password     string `yaml:"password"`
 	PasswordFile string `yaml:"password-file"`
+	PasswordEnv  string `yaml:"password-env"`
 }
 
 // group is a group of users, for the rules of filters.
@@ -146,6 +149,7 @@ type credentials struct {
 	User         string `yaml:"user"`
 	Password     string `yaml:"password"`
 	PasswordFile string `yaml:"password-file"`
+	PasswordEnv  string `yaml:"password-env"`
 	// SettingsFile has the configs of a Kafka client, instead of the other keys: sasl.*, and for
 	// loadUpstreamTLS security.protocol and ssl.*.
 	SettingsFile string `yaml:"settings-file"`

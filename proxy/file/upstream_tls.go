@@ -1,6 +1,8 @@
 package file
 
 import (
+	"fmt"
+	"slices"
 	"strings"
 
 	"go.yaml.in/yaml/v3"
@@ -34,17 +36,19 @@ func (f *File) loadUpstreamTLS(d *decoder, c upstreamSwitch, n *yaml.Node, login
 	}
 	files := security.TLSFiles{ServerName: keys.ServerName}
 	if client != nil {
-		files.Client = func(name string) (string, bool) {
-			value, ok := client[name]
-			return strings.TrimSpace(value), ok
-		}
-		for _, store := range []string{"ssl.keystore.location", "ssl.truststore.location"} {
-			if name, _ := files.Client(store); name != "" {
-				f.noteFile(name)
-			}
-		}
+		files.Client = lookUpIn(client)
+		f.noteStores(files.Client)
 	}
 	return f.loadTLS(d, keys.certificates, files, line)
+}
+
+// noteStores makes a change of a client's key store or trust store cause a reload.
+func (f *File) noteStores(get security.Setting) {
+	for _, store := range []string{"ssl.keystore.location", "ssl.truststore.location"} {
+		if name, _ := get(store); name != "" {
+			f.noteFile(name)
+		}
+	}
 }
 
 // findClientTLS returns the settings file whose ssl.* configs apply, if any, and whether its
@@ -54,7 +58,7 @@ func (f *File) findClientTLS(logins []*credentials) (client map[string]string, n
 		if login == nil || login.SettingsFile == "" {
 			continue
 		}
-		get, err := f.readSettings(login.SettingsFile)
+		get, err := f.readClientSettings(login.SettingsFile)
 		if err != nil {
 			continue // loadMechanism reports it
 		}
@@ -72,4 +76,14 @@ func (f *File) findClientTLS(logins []*credentials) (client map[string]string, n
 func securityProtocol(get security.Setting) string {
 	protocol, _ := get("security.protocol")
 	return strings.ToUpper(strings.TrimSpace(protocol))
+}
+
+// checkedProtocol is securityProtocol, with an error for a protocol that Kafka does not have.
+func checkedProtocol(get security.Setting) (string, error) {
+	protocol := securityProtocol(get)
+	if !slices.Contains([]string{"", "PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL"}, protocol) {
+		return "", fmt.Errorf("security.protocol=%s is invalid: use SASL_SSL or SASL_PLAINTEXT, or without SASL, "+
+			"SSL or PLAINTEXT", protocol)
+	}
+	return protocol, nil
 }

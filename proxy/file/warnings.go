@@ -21,6 +21,9 @@ func (f *File) logWarnings(name string) {
 	for _, w := range f.warnings {
 		f.log.Error(w.Text, "file", name, "line", w.Line)
 	}
+	for _, w := range f.clientWarnings {
+		f.log.Warn(strings.TrimPrefix(w, "warning: "))
+	}
 }
 
 // checkSecret warns about a variable in the value of a field with the tag secret:"true". Such a

@@ -24,7 +24,7 @@ func checkWarning(t *testing.T, lines, want string) {
 	if !strings.Contains(logged, want) || (want != "") != strings.Contains(logged, "level=ERROR") {
 		t.Errorf("%s: logged %q, want %q", lines, logged, want)
 	}
-	_, withPorts := CheckPorts(t.Context(), name)
+	_, withPorts := Source{Name: name}.CheckPorts(t.Context())
 	for _, err := range []error{Check(name), withPorts} {
 		if (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: the check returns %v, want %q", lines, err, want)

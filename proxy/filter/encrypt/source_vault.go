@@ -21,6 +21,7 @@ type VaultConfig struct {
 	Namespace string `yaml:"namespace"`
 	Token     string `yaml:"token" secret:"true"`
 	TokenFile string `yaml:"token-file"` // read for each call: agents renew tokens
+	TokenEnv  string `yaml:"token-env"`  // a variable that the caller of New has read into Token
 	CA        string `yaml:"ca"`         // a file with trusted certificates; default: the system's
 	// Logins, instead of a token:
 	Kubernetes *VaultKubernetes `yaml:"kubernetes"`

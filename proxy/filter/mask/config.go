@@ -16,9 +16,10 @@ import (
 // Config configures the filter.
 type Config struct {
 	Rules []Rule `yaml:"rules"`
-	// The key of all hashes. SecretFile is a file that has it.
+	// The key of all hashes. SecretFile is a file that has it, and SecretEnv an environment variable.
 	Secret     string `yaml:"secret"`
 	SecretFile string `yaml:"secret-file"`
+	SecretEnv  string `yaml:"secret-env"`
 	// Unreadable says what happens to records that cannot be masked: "null" replaces the key or
 	// value by null, and "error" stops the consumer. Default: null.
 	Unreadable string `yaml:"unreadable"`
@@ -75,7 +76,7 @@ type rule struct {
 	pathMatches map[string]*atomic.Int64 // by the text of the path
 }
 
-// New returns a filter with the rules of c. The caller has read c.SecretFile into c.Secret.
+// New returns a filter with the rules of c. The caller has read c.SecretFile or c.SecretEnv into c.Secret.
 func New(c Config) (*Filter, error) {
 	if len(c.Rules) == 0 {
 		return nil, errors.New("no rules are configured")

@@ -32,8 +32,8 @@ func Run(o Options, now *file.File) error { return run(o, "", now, nil) }
 
 // RunFile runs the proxy of a configuration file. With replace, it first takes over the
 // sockets of the proxy that runs with the same file.
-func RunFile(o Options, config string, replace bool) error {
-	log := o.Log
+func RunFile(o Options, from file.Source, replace bool) error {
+	log, config := o.Log, from.Name
 	var before *predecessor
 	if replace {
 		var err error
@@ -45,7 +45,7 @@ func RunFile(o Options, config string, replace bool) error {
 		}
 		defer before.close()
 	}
-	read, err := file.ReadLogged(config, log)
+	read, err := from.Read(log)
 	if err != nil {
 		return err
 	}
