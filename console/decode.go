@@ -25,10 +25,10 @@ const (
 // newRegistry returns the client for the registry of these settings, nil if they name none.
 func newRegistry(config Config) *records.Registry {
 	if config.Registry != nil {
-		return records.New(records.Config{URLs: []string{"http://localhost"}, Location: "this broker"})
+		return records.New(remote.Config{URLs: []string{"http://localhost"}, Location: "this broker", Log: config.Log})
 	}
 	p := config.Client
-	c := records.Config{User: p[registryUser], Transport: config.schemasTransport}
+	c := remote.Config{User: p[registryUser], Transport: config.schemasTransport, Log: config.Log}
 	for url := range strings.SplitSeq(p[registryURL], ",") {
 		if url = strings.TrimSpace(url); url != "" {
 			c.URLs = append(c.URLs, url)

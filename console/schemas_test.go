@@ -258,7 +258,7 @@ func TestWhoChangesSchemas(t *testing.T) {
 	s := start(t, brokertest.Set("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer"),
 		brokertest.Set("super.users", "User:admin"))
 	k, _ := s.enter()
-	k.schemas = records.New(records.Config{URLs: []string{"http://127.0.0.1:1"}})
+	k.schemas = records.New(remote.Config{URLs: []string{"http://127.0.0.1:1"}})
 	for _, c := range []struct {
 		user    string
 		known   bool

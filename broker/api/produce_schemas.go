@@ -11,13 +11,14 @@ import (
 	"weir/protocol"
 	"weir/protocol/messageset"
 	"weir/protocol/record"
+	"weir/registry/schema"
 	"weir/registry/validate"
 )
 
 // SchemaRegistry knows which schemas have an id.
 type SchemaRegistry interface {
 	// FindSchema returns what is known of an id, without waiting: see validate.Find.
-	FindSchema(id int32) (s *validate.Schema, isRecent bool)
+	FindSchema(id schema.ID) (s *validate.Schema, isRecent bool)
 	// CheckRecords is like validate.Check, and asks the registry for unknown ids.
 	CheckRecords(ctx context.Context, records []byte, r validate.Rule) (validate.Result, error)
 }

@@ -9,6 +9,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"weir/registry/remote"
 	"weir/rest"
 	"weir/rest/schemas"
 	v2 "weir/rest/v2"
@@ -83,8 +84,8 @@ func (s *restServer) pause() (resume func()) {
 func (s *restSetup) newSchemas() func(*web.Place) *schemas.Client {
 	var shared *schemas.Client
 	if len(s.registry) > 0 {
-		shared = schemas.New(schemas.Config{URLs: s.registry, Transport: s.registryTransport,
-			User: s.settings.String(registryUser), Origin: s.origin})
+		shared = schemas.New(remote.Config{URLs: s.registry, Transport: s.registryTransport,
+			User: s.settings.String(registryUser), Log: s.log}, s.origin)
 	}
 	return func(p *web.Place) *schemas.Client {
 		if shared == nil || s.registryAs == nil {

@@ -152,7 +152,9 @@ func (d *decoder) decodeUpstreamSwitch(n *yaml.Node, to *upstreamSwitch) {
 
 // yamlFields returns the fields of a struct that have YAML names, also those of embedded structs.
 func yamlFields(t reflect.Type) []reflect.StructField {
-	return slices.DeleteFunc(reflect.VisibleFields(t), func(f reflect.StructField) bool { return f.Anonymous })
+	return slices.DeleteFunc(reflect.VisibleFields(t), func(f reflect.StructField) bool {
+		return f.Anonymous || f.Tag.Get("yaml") == "-"
+	})
 }
 
 // yamlKeys returns the YAML names of a struct's fields, in order.

@@ -286,8 +286,18 @@ func (f *File) loadListenerTLS(d *decoder, c *listenerTLS, line int) *security.T
 	return f.loadTLS(d, c.certificates, files, line)
 }
 
-// loadTLS adds certificates to what files has already, and reads them all.
+// loadTLS is openTLS, and reports its error as a problem on a line.
 func (f *File) loadTLS(d *decoder, c certificates, files security.TLSFiles, line int) *security.TLS {
+	loaded, err := f.openTLS(c, files)
+	if err != nil {
+		d.addProblem(line, "%v", err)
+		return nil
+	}
+	return loaded
+}
+
+// openTLS adds certificates to what files has already, and reads them all.
+func (f *File) openTLS(c certificates, files security.TLSFiles) (*security.TLS, error) {
 	for _, name := range []string{c.Cert, c.Key, c.CA} {
 		if name != "" {
 			f.noteFile(name)
@@ -295,19 +305,13 @@ func (f *File) loadTLS(d *decoder, c certificates, files security.TLSFiles, line
 	}
 	password, err := f.readPassword("key-password", c.KeyPassword, c.KeyPasswordFile, c.KeyPasswordEnv)
 	if err != nil {
-		d.addProblem(line, "%v", err)
-		return nil
+		return nil, err
 	}
 	files.Cert = fullPath(c.Cert)
 	files.Key = fullPath(c.Key)
 	files.CA = fullPath(c.CA)
 	files.Password = password
-	loaded, err := security.LoadTLS(files)
-	if err != nil {
-		d.addProblem(line, "%v", err)
-		return nil
-	}
-	return loaded
+	return security.LoadTLS(files)
 }
 
 func convertBrokerAddresses(all []brokerAddress) []proxy.BrokerAddress {

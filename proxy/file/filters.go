@@ -85,27 +85,31 @@ func newAuditFilter(f *File, c auditConfig) (*audit.Filter, error) {
 	return audit.New(lines, c.Keys)
 }
 
-func newMaskFilter(f *File, c mask.Config) (*mask.Filter, error) {
-	secret, err := f.readPassword("secret", c.Secret, c.SecretFile, c.SecretEnv)
-	if err != nil {
-		return nil, err
-	}
-	c.Secret = secret
-	if c.PasswordFile != "" {
-		if c.Password, err = f.readPassword("password", "", c.PasswordFile, ""); err != nil {
-			return nil, err
-		}
-	}
-	return mask.New(c)
+type maskConfig struct {
+	mask.Config
+	registryKeys
 }
 
-func newSchemasFilter(f *File, c schemas.Config) (_ *schemas.Filter, err error) {
-	if c.PasswordFile != "" {
-		if c.Password, err = f.readPassword("password", "", c.PasswordFile, ""); err != nil {
-			return nil, err
-		}
+func newMaskFilter(f *File, c maskConfig) (_ *mask.Filter, err error) {
+	if c.Secret, err = f.readPassword("secret", c.Secret, c.SecretFile, c.SecretEnv); err != nil {
+		return nil, err
 	}
-	return schemas.New(c)
+	if c.Registry, err = f.loadRegistry(c.registryKeys, "mask"); err != nil {
+		return nil, err
+	}
+	return mask.New(c.Config)
+}
+
+type schemasConfig struct {
+	schemas.Config
+	registryKeys
+}
+
+func newSchemasFilter(f *File, c schemasConfig) (_ *schemas.Filter, err error) {
+	if c.Registry, err = f.loadRegistry(c.registryKeys, "schemas"); err != nil {
+		return nil, err
+	}
+	return schemas.New(c.Config)
 }
 
 func newEncryptFilter(f *File, c encrypt.Config) (_ *encrypt.Filter, err error) {

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"net/http"
+	"slices"
 	"sync"
 	"time"
 
@@ -32,24 +32,15 @@ const (
 	maxConnections = 8 // to each address
 )
 
-// Config has the addresses of a schema registry, and the user for it.
-type Config struct {
-	URLs []string     // addresses of one registry; if one does not answer, the next is tried
-	User string       // name:password, or ""
-	Log  *slog.Logger // nil: no log
-	// Transport sends the requests; nil connects to the addresses.
-	Transport http.RoundTripper
-}
-
 // Registry is a client of a schema registry. It is safe for concurrent use.
 type Registry struct {
-	config Config
+	log    *slog.Logger
 	remote *remote.Client
 
 	lock    sync.Mutex // guards failure, and makes changes of both caches atomic
-	known   *remote.Cache[int32, *answer]
-	missing *remote.Cache[int32, time.Time] // when the registry was asked for ids that it lacks
-	failure error                           // why the registry does not answer; nil while it does
+	known   *remote.Cache[schema.ID, *answer]
+	missing *remote.Cache[schema.ID, time.Time] // when the registry was asked for ids that it lacks
+	failure error                               // why the registry does not answer; nil while it does
 }
 
 // answer is what the registry said of an id.
@@ -59,21 +50,16 @@ type answer struct {
 }
 
 // New returns a client. It connects when the registry is asked for the first id.
-func New(c Config) *Registry {
+func New(c remote.Config) *Registry {
 	if c.Log == nil {
 		c.Log = slog.New(slog.DiscardHandler)
 	}
+	c.Timeout, c.MaxConnections = addressWithin, maxConnections
 	return &Registry{
-		config: c,
-		remote: remote.New(remote.Config{
-			URLs:           c.URLs,
-			User:           c.User,
-			Transport:      c.Transport,
-			Timeout:        addressWithin,
-			MaxConnections: maxConnections,
-		}),
-		known:   remote.NewCache[int32, *answer](httpmemory.Scale(maxKnown)),
-		missing: remote.NewCache[int32, time.Time](maxMissing),
+		log:     c.Log,
+		remote:  remote.New(c),
+		known:   remote.NewCache[schema.ID, *answer](httpmemory.Scale(maxKnown)),
+		missing: remote.NewCache[schema.ID, time.Time](maxMissing),
 	}
 }
 
@@ -82,7 +68,7 @@ var unknown = &validate.Schema{}
 
 // FindSchema returns what the registry last said of an id, without waiting. It implements
 // validate.Find. Its answers are never recent, because the schema may have got another subject.
-func (r *Registry) FindSchema(id int32) (s *validate.Schema, isRecent bool) {
+func (r *Registry) FindSchema(id schema.ID) (s *validate.Schema, isRecent bool) {
 	a, ok := r.known.Get(id)
 	if !ok {
 		return nil, false
@@ -95,7 +81,7 @@ func (r *Registry) FindSchema(id int32) (s *validate.Schema, isRecent bool) {
 
 // findSince is like FindSchema. Answers are recent if the registry was asked at the time since or
 // later.
-func (r *Registry) findSince(id int32, since time.Time) (s *validate.Schema, isRecent bool) {
+func (r *Registry) findSince(id schema.ID, since time.Time) (s *validate.Schema, isRecent bool) {
 	r.lock.Lock()
 	defer r.lock.Unlock()
 	if a, ok := r.known.Get(id); ok {
@@ -113,7 +99,7 @@ func (r *Registry) CheckRecords(
 	ctx context.Context, records []byte, rule validate.Rule,
 ) (validate.Result, error) {
 	settled := time.Now().Add(settleAfter)
-	find := func(id int32) (*validate.Schema, bool) { return r.findSince(id, settled) }
+	find := func(id schema.ID) (*validate.Schema, bool) { return r.findSince(id, settled) }
 	result := validate.Check(records, rule, r.FindSchema)
 	for !result.IsFinal() {
 		if err := r.requestSchemas(ctx, result.Unknown); err != nil {
@@ -138,7 +124,7 @@ var (
 // requestSchemas asks the registry for ids, and returns when FindSchema has the answers. The error
 // says why it has none. If the registry does not answer, requestSchemas tries again in the
 // background and does not wait.
-func (r *Registry) requestSchemas(ctx context.Context, ids []int32) error {
+func (r *Registry) requestSchemas(ctx context.Context, ids []schema.ID) error {
 	if ctx.Err() != nil {
 		return errSlow
 	}
@@ -162,7 +148,7 @@ func (r *Registry) requestSchemas(ctx context.Context, ids []int32) error {
 }
 
 // startRequest asks the registry for an id in the background, unless this happens already.
-func (r *Registry) startRequest(id int32) (*remote.Fetch[*answer], error) {
+func (r *Registry) startRequest(id schema.ID) (*remote.Fetch[*answer], error) {
 	r.lock.Lock()
 	defer r.lock.Unlock()
 	q, running := r.known.Running(id)
@@ -180,7 +166,7 @@ func (r *Registry) startRequest(id int32) (*remote.Fetch[*answer], error) {
 }
 
 // fetch asks the registry for an id, and keeps the answer. An unknown id is not an error.
-func (r *Registry) fetch(id int32, askedAt time.Time) (*answer, error) {
+func (r *Registry) fetch(id schema.ID, askedAt time.Time) (*answer, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), answerWithin)
 	defer cancel()
 	s, err := r.getSchema(ctx, id)
@@ -188,10 +174,9 @@ func (r *Registry) fetch(id int32, askedAt time.Time) (*answer, error) {
 	r.lock.Lock()
 	defer r.lock.Unlock()
 	switch {
-	case remote.IsUnknownID(err):
+	case err == nil && s == nil:
 		r.known.Remove(id)
 		r.missing.Store(id, askedAt, 1)
-		err = nil
 	case err == nil:
 		r.missing.Remove(id)
 		r.known.Store(id, a, 1)
@@ -200,31 +185,27 @@ func (r *Registry) fetch(id int32, askedAt time.Time) (*answer, error) {
 	return a, err
 }
 
-// getSchema asks the registry what it knows of an id.
-func (r *Registry) getSchema(ctx context.Context, id int32) (*validate.Schema, error) {
-	subjects, err := r.remote.GetSubjects(ctx, id)
-	if err != nil {
-		return nil, err
+// getSchema asks the registry what it knows of an id. It returns nil for an unknown one.
+func (r *Registry) getSchema(ctx context.Context, id schema.ID) (first *validate.Schema, err error) {
+	all, err := r.remote.ListRegistrations(ctx, id)
+	for _, s := range slices.Backward(all) {
+		kind := schema.Type(s.Type)
+		types, err := validate.ParseTypes(kind, s.Text)
+		if err != nil {
+			r.log.Warn("the types of a schema are unknown", "id", id.String(), "error", err.Error())
+		}
+		first = &validate.Schema{Subjects: s.Subjects, Types: types, IsProtobuf: kind == schema.Protobuf, Next: first}
 	}
-	s, err := r.remote.GetSchema(ctx, id, "")
-	if err != nil {
-		return nil, err
-	}
-	kind := schema.Type(s.Type)
-	types, err := validate.ParseTypes(kind, s.Text)
-	if err != nil {
-		r.config.Log.Warn("the types of a schema are unknown", "id", id, "error", err.Error())
-	}
-	return &validate.Schema{Subjects: subjects, Types: types, IsProtobuf: kind == schema.Protobuf}, nil
+	return first, err
 }
 
 // noteFailure notes whether the registry answers, and logs a change. The caller holds the lock.
 func (r *Registry) noteFailure(err error) {
 	switch {
 	case err != nil && r.failure == nil:
-		r.config.Log.Warn("rejecting records with new schema ids", "error", err.Error())
+		r.log.Warn("rejecting records with new schema ids", "error", err.Error())
 	case err == nil && r.failure != nil:
-		r.config.Log.Info("the schema registry is responding again")
+		r.log.Info("the schema registry is responding again")
 	}
 	r.failure = err
 	r.known.SetOutage(err, retryAfter)

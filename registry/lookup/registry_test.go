@@ -14,6 +14,7 @@ import (
 
 	"weir/protocol/record"
 	"weir/registry/remote"
+	"weir/registry/schema"
 	"weir/registry/validate"
 )
 
@@ -67,8 +68,7 @@ func (f *fakeRegistry) requests() int {
 
 func newFake(urls ...string) (*fakeRegistry, *Registry) {
 	f := &fakeRegistry{answers: map[string]string{}}
-	r := New(Config{URLs: urls})
-	r.remote = remote.New(remote.Config{URLs: urls, Timeout: addressWithin, Transport: f})
+	r := New(remote.Config{URLs: urls, Transport: f})
 	return f, r
 }
 
@@ -76,30 +76,30 @@ func TestAnswersAreKept(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f, r := newFake("http://a")
 		f.register(1, `["shop-value"]`)
-		if s, _ := r.FindSchema(1); s != nil {
+		if s, _ := r.FindSchema(schema.ID{Number: 1}); s != nil {
 			t.Fatal("an answer is there before the question")
 		}
-		if err := r.requestSchemas(t.Context(), []int32{1, 9}); err != nil {
+		if err := r.requestSchemas(t.Context(), numbers(1, 9)); err != nil {
 			t.Fatal(err)
 		}
-		if s, _ := r.FindSchema(1); s == nil || len(s.Subjects) != 1 || s.Types[0].Name != "A" {
+		if s, _ := r.FindSchema(schema.ID{Number: 1}); s == nil || len(s.Subjects) != 1 || s.Types[0].Name != "A" {
 			t.Errorf("schema 1: %+v", s)
 		}
-		if s, _ := r.FindSchema(9); s != nil {
+		if s, _ := r.FindSchema(schema.ID{Number: 9}); s != nil {
 			t.Errorf("schema 9: %+v", s)
 		}
 		f.requests()
-		if s, _ := r.FindSchema(1); s == nil || f.requests() != 0 {
+		if s, _ := r.FindSchema(schema.ID{Number: 1}); s == nil || f.requests() != 0 {
 			t.Errorf("the registry is asked again for %+v", s)
 		}
 
 		f.register(1, `["shop-value","other-value"]`)
 		time.Sleep(refreshAfter + 1)
-		if s, _ := r.FindSchema(1); s == nil || len(s.Subjects) != 1 {
+		if s, _ := r.FindSchema(schema.ID{Number: 1}); s == nil || len(s.Subjects) != 1 {
 			t.Errorf("the old answer is not used meanwhile: %+v", s)
 		}
 		synctest.Wait()
-		if s, _ := r.FindSchema(1); s == nil || len(s.Subjects) != 2 {
+		if s, _ := r.FindSchema(schema.ID{Number: 1}); s == nil || len(s.Subjects) != 2 {
 			t.Errorf("the answer was not refreshed: %+v", s)
 		}
 	})
@@ -152,13 +152,13 @@ func TestRegistryIsDown(t *testing.T) {
 			t.Cleanup(cancel)
 			return ctx
 		}
-		if err := r.requestSchemas(patience(), []int32{1}); err != errSlow {
+		if err := r.requestSchemas(patience(), numbers(1)); err != errSlow {
 			t.Fatal(err)
 		}
 		time.Sleep(answerWithin)
 		before := time.Now()
 		for range 10 {
-			if err := r.requestSchemas(patience(), []int32{1}); err == nil || !strings.Contains(err.Error(), "http://a does not respond") {
+			if err := r.requestSchemas(patience(), numbers(1)); err == nil || !strings.Contains(err.Error(), "http://a does not respond") {
 				t.Fatal(err)
 			}
 		}
@@ -171,14 +171,14 @@ func TestRegistryIsDown(t *testing.T) {
 		f.delay = 0
 		f.lock.Unlock()
 		time.Sleep(answerWithin)
-		if err := r.requestSchemas(patience(), []int32{1}); err == nil {
+		if err := r.requestSchemas(patience(), numbers(1)); err == nil {
 			t.Error("the first question after a failure waits")
 		}
 		synctest.Wait()
-		if s, _ := r.FindSchema(1); s == nil {
+		if s, _ := r.FindSchema(schema.ID{Number: 1}); s == nil {
 			t.Error("the registry was not asked in the background")
 		}
-		if err := r.requestSchemas(patience(), []int32{9}); err != nil {
+		if err := r.requestSchemas(patience(), numbers(9)); err != nil {
 			t.Errorf("the registry answers again: %v", err)
 		}
 	})
@@ -190,7 +190,7 @@ func TestSecondAddress(t *testing.T) {
 	f.answers["/schemas/ids/1"] = "500 {}"
 	f.answers["/path/schemas/ids/1/subjects"] = `200 ["x"]`
 	f.answers["/path/schemas/ids/1"] = `200 {"schema":"\"int\""}`
-	if err := r.requestSchemas(t.Context(), []int32{1}); err != nil {
+	if err := r.requestSchemas(t.Context(), numbers(1)); err != nil {
 		t.Error(err)
 	}
 }
@@ -207,14 +207,14 @@ func TestBadAnswers(t *testing.T) {
 	} {
 		f, r := newFake("http://user:hush@b:2")
 		f.answers["/schemas/ids/1/subjects"] = answer
-		err := r.requestSchemas(t.Context(), []int32{1})
+		err := r.requestSchemas(t.Context(), numbers(1))
 		if err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "hush") {
 			t.Errorf("%.30s: %v", answer, err)
 		}
 	}
 	f, r := newFake("http://user:hush@b:2")
 	f.err = errors.New("connection refused")
-	if err := r.requestSchemas(t.Context(), []int32{1}); err == nil || err.Error() != "the schema registry at http://b:2 does not respond: connection refused" {
+	if err := r.requestSchemas(t.Context(), numbers(1)); err == nil || err.Error() != "the schema registry at http://b:2 does not respond: connection refused" {
 		t.Error(err)
 	}
 }
@@ -225,21 +225,28 @@ func longAnswer(size int) string { return `["` + strings.Repeat("x", size) + `"]
 func TestLimits(t *testing.T) {
 	_, r := newFake("http://a")
 	for id := range int32(maxMissing + maxRunning) {
-		if err := r.requestSchemas(t.Context(), []int32{id}); err != nil {
+		if err := r.requestSchemas(t.Context(), numbers(id+1)); err != nil {
 			t.Fatal(err)
 		}
 	}
-	if _, running := r.known.Running(0); r.missing.Len() != maxMissing || running != 0 {
+	if _, running := r.known.Running(schema.ID{}); r.missing.Len() != maxMissing || running != 0 {
 		t.Errorf("%d missing, %d running", r.missing.Len(), running)
 	}
 	f, r := newFake("http://a")
 	f.delay = time.Minute
 	for id := range int32(maxRunning) {
-		if _, err := r.startRequest(id); err != nil {
+		if _, err := r.startRequest(schema.ID{Number: id + 1}); err != nil {
 			t.Fatal(err)
 		}
 	}
-	if err := r.requestSchemas(t.Context(), []int32{maxRunning}); err != errBusy {
+	if err := r.requestSchemas(t.Context(), numbers(maxRunning+1)); err != errBusy {
 		t.Error(err)
 	}
+}
+
+func numbers(all ...int32) (ids []schema.ID) {
+	for _, n := range all {
+		ids = append(ids, schema.ID{Number: n})
+	}
+	return ids
 }

@@ -57,6 +57,7 @@ type Decoded struct {
 type parsed struct {
 	*readable.Schema
 	kind schema.Type
+	in   string // the subject that selects its context; "" for the default one
 }
 
 var formats = map[schema.Type]string{schema.Avro: "Avro", schema.Protobuf: "Protobuf", schema.JSONSchema: "JSON Schema"}
@@ -139,7 +140,7 @@ func (c Codec) decodeFrame(
 		file := c.file(r.Topic, p)
 		s, t = file.schema, file.root
 	} else {
-		if s, err = c.Registry.find(ctx, schemaKey{id: f.id}); err != nil {
+		if s, err = c.Registry.find(ctx, schemaKey{id: f.id, subject: p.Subject(r.Topic)}); err != nil {
 			return d, nil, err
 		}
 		t, payload, err = s.ReadType(f.rest)
@@ -220,7 +221,8 @@ func (c Codec) resolve(ctx context.Context, topic string, p Part, ref Ref) (to t
 				return to, err
 			}
 		}
-		if to.schema, err = c.Registry.findForWriting(ctx, schemaKey{id: to.id, subject: ref.subject}); err != nil {
+		key := schemaKey{id: to.id, subject: cmp.Or(ref.subject, p.Subject(topic))} // as readers resolve the id
+		if to.schema, err = c.Registry.findForWriting(ctx, key); err != nil {
 			return to, err
 		}
 	}

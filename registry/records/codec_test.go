@@ -9,10 +9,12 @@ import (
 	"testing/fstest"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"weir/registry/remote"
 )
 
 func TestCopiedHeaderDoesNotHidePrefix(t *testing.T) {
-	c := Codec{Registry: New(Config{URLs: []string{startFake(t).URL}, User: "ada:a:b"})}
+	c := Codec{Registry: New(remote.Config{URLs: []string{startFake(t).URL}, User: "ada:a:b"})}
 	shared := []kgo.RecordHeader{{Key: Value.Header(), Value: framed(1)}, {Key: "a"}}
 	r := &kgo.Record{Value: framed(2, "\x02\x02\x08\x01"), Headers: shared}
 	if err := c.Edit(t.Context(), r, Value, []byte(`{"id":2}`)); err != nil || string(r.Value[5:]) != "\x02\x02\x08\x02" {

@@ -33,7 +33,7 @@ func LoadFile(path, message string, importDirs []string) (*File, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", path, err)
 	}
-	f := &File{Path: path, schema: parsed{s, kind}}
+	f := &File{Path: path, schema: parsed{Schema: s, kind: kind}}
 	if names := f.schema.topLevel(); message == "" && len(names) > 1 {
 		return nil, fmt.Errorf("%s %w: specify one of %s", path, ErrSeveralMessages, strings.Join(names, ", "))
 	}

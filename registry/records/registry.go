@@ -22,60 +22,51 @@ const (
 	maxMissing = 100              // failed lookups within retryTime before lookups stop
 	grantTime  = 30 * time.Second // until the registry is asked again whether a user may read a schema
 	maxGrants  = 1000
+	grantSize  = 300 // of a grant among the schemas
 )
-
-// Config has the addresses of a registry, and the user for it.
-type Config struct {
-	URLs []string // addresses of one registry; if one does not answer, the next is tried
-	User string   // name:password, or ""
-	// Transport sends the requests; nil connects to the addresses.
-	Transport http.RoundTripper
-	Location  string // if set, replaces the address in errors
-	// ForCommand prefers complete results to quick ones: lookups wait longer, and do not stop after
-	// many unknown ids.
-	ForCommand bool
-}
 
 // Registry is a client of a schema registry. It caches schemas.
 type Registry struct {
 	*remote.Client
-	config     remote.Config
 	forCommand bool
 
 	lock     sync.Mutex                       // makes the checks and changes of the caches atomic
 	schemas  *remote.Cache[schemaKey, parsed] // by the size of their text
 	failures *remote.Cache[schemaKey, error]  // of lookups within retryTime
-	// grants has the ids in schemas that this client may use, without values, and its running lookups.
+	// grants has the keys that this client may use, and its running lookups. Only the field in of a value
+	// counts: schemas is keyed by it, because users who see different contexts can resolve an id differently.
 	// Without ForUser, it is schemas itself.
 	grants *remote.Cache[schemaKey, parsed]
 }
 
 // New returns a client. It connects when the first schema is needed.
-func New(c Config) *Registry {
-	config := remote.Config{URLs: c.URLs, User: c.User, Transport: c.Transport, Location: c.Location,
-		Setting: "schema.registry.basic.auth.user.info"}
-	failures := maxMissing
-	if c.ForCommand {
-		config.Timeout, config.MaxResponse, failures = 10*time.Second, 16<<20, 10_000
-	}
+func New(c remote.Config) *Registry {
+	c.Setting = "schema.registry.basic.auth.user.info"
 	schemas := remote.NewCache[schemaKey, parsed](httpmemory.Scale(maxCached))
-	return &Registry{Client: remote.New(config), config: config, schemas: schemas, grants: schemas,
-		failures: remote.NewCache[schemaKey, error](failures), forCommand: c.ForCommand}
+	return &Registry{Client: remote.New(c), schemas: schemas, grants: schemas,
+		failures: remote.NewCache[schemaKey, error](maxMissing)}
+}
+
+// NewForCommand is like New, but prefers complete results to quick ones: lookups wait longer, and do not
+// stop after many unknown ids.
+func NewForCommand(c remote.Config) *Registry {
+	c.Timeout, c.MaxResponse = 10*time.Second, 16<<20
+	r := New(c)
+	r.forCommand, r.failures = true, remote.NewCache[schemaKey, error](10_000)
+	return r
 }
 
 // ForUser returns a client whose transport authenticates a user. It shares the memory of r's schemas,
 // but uses only those that the registry has recently returned to this user.
 func (r *Registry) ForUser(transport http.RoundTripper) *Registry {
-	config := r.config
-	config.Transport, config.Setting = transport, ""
-	return &Registry{Client: remote.New(config), config: config, schemas: r.schemas,
+	return &Registry{Client: r.Client.ForUser(transport), schemas: r.schemas,
 		grants: remote.NewCache[schemaKey, parsed](maxGrants), failures: remote.NewCache[schemaKey, error](maxMissing)}
 }
 
 // schemaKey identifies a cached schema.
 type schemaKey struct {
 	id      schema.ID
-	subject string // see Ref
+	subject string // see remote.Client.FindByID
 	// validates is set for a JSON Schema that is used for writing. JSON is decoded without its
 	// schema, which may therefore be unsupported or have unreadable references.
 	validates bool
@@ -106,8 +97,8 @@ func (r *Registry) findForWriting(ctx context.Context, key schemaKey) (parsed, e
 func (r *Registry) startLookup(ctx context.Context, key schemaKey) (parsed, *remote.Fetch[parsed], error) {
 	r.lock.Lock()
 	defer r.lock.Unlock()
-	_, isGranted := r.grants.Get(key)
-	if s, ok := r.schemas.Get(key); ok && isGranted {
+	grant, isGranted := r.grants.Get(key)
+	if s, ok := r.schemas.Get(schemaKey{key.id, grant.in, key.validates}); ok && isGranted {
 		return s, nil, nil
 	}
 	if lookup, _ := r.grants.Running(key); lookup != nil {
@@ -134,10 +125,13 @@ func (r *Registry) lookUpSchema(ctx context.Context, key schemaKey) (parsed, err
 	r.lock.Lock()
 	defer r.lock.Unlock()
 	if err == nil {
-		r.schemas.Store(key, s, size)
+		exact := schemaKey{key.id, s.in, key.validates}
 		if r.grants != r.schemas {
-			r.grants.StoreFor(grantTime, key, parsed{}, 1)
+			r.grants.StoreFor(grantTime, key, parsed{in: s.in}, 1)
+		} else if key != exact {
+			r.grants.Store(key, parsed{in: s.in}, grantSize)
 		}
+		r.schemas.Store(exact, s, size)
 		return s, nil
 	}
 	r.failures.StoreFor(retryTime, key, err, 1)
@@ -154,8 +148,8 @@ func (r *Registry) fetchSchema(ctx context.Context, key schemaKey) (s parsed, si
 		ctx, cancel = context.WithTimeout(ctx, lookupTime)
 		defer cancel()
 	}
-	found, err := r.GetByID(ctx, key.id, key.subject)
-	s.kind = schema.Type(found.Format())
+	found, in, err := r.FindByID(ctx, key.id, key.subject)
+	s.kind, s.in = schema.Type(found.Format()), in
 	var imports []schema.Import
 	switch {
 	case remote.IsNotFound(err):

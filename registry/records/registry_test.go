@@ -99,7 +99,7 @@ func decodeValue(ctx context.Context, r *Registry, data []byte) (Decoded, error)
 
 func TestDecode(t *testing.T) {
 	f := startFake(t)
-	r := New(Config{URLs: []string{"http://127.0.0.1:1", f.URL + "/"}, User: "ada:a:b"})
+	r := New(remote.Config{URLs: []string{"http://127.0.0.1:1", f.URL + "/"}, User: "ada:a:b"})
 	message := func(fields ...string) string { return strings.Join(fields, "") }
 	field := func(number protowire.Number, data string) string {
 		return string(protowire.AppendString(protowire.AppendTag(nil, number, protowire.BytesType), data))
@@ -167,13 +167,14 @@ func TestDecode(t *testing.T) {
 // Every page shows many records of few schemas, and refreshes itself.
 func TestSchemasAreKept(t *testing.T) {
 	f := startFake(t)
-	r := New(Config{URLs: []string{f.URL}, User: "ada:a:b"})
+	r := New(remote.Config{URLs: []string{f.URL}, User: "ada:a:b"})
+	const perLookup = 2 // the contexts, and the schema
 	for range 50 {
 		if _, err := decodeValue(t.Context(), r, framed(3, "{}")); err != nil {
 			t.Fatal(err)
 		}
 	}
-	if n := f.asked.Load(); n != 1 {
+	if n := f.asked.Load(); n != perLookup {
 		t.Errorf("the registry was asked %d times for a schema", n)
 	}
 	// Numbers look like data with ever other schemas.
@@ -182,8 +183,8 @@ func TestSchemasAreKept(t *testing.T) {
 			t.Fatal("there is a schema that nobody has written")
 		}
 	}
-	if n := f.asked.Load(); n != 1+maxMissing {
-		t.Errorf("the registry was asked %d times, want %d", n, 1+maxMissing)
+	if n := f.asked.Load(); n != perLookup*(1+maxMissing) {
+		t.Errorf("the registry was asked %d times, want %d", n, perLookup*(1+maxMissing))
 	}
 }
 
@@ -199,7 +200,7 @@ func TestRegistryIsAway(t *testing.T) {
 	} {
 		asked.Store(0)
 		s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { asked.Add(1); handle(w, r) }))
-		r := New(Config{URLs: []string{s.URL}})
+		r := New(remote.Config{URLs: []string{s.URL}})
 		for id := byte(1); id < 20; id++ {
 			if _, err := decodeValue(t.Context(), r, framed(id, "x")); err == nil || !strings.Contains(err.Error(), want) {
 				t.Errorf("%v, want %s", err, want)
@@ -212,7 +213,7 @@ func TestRegistryIsAway(t *testing.T) {
 	}
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	if _, err := decodeValue(ctx, New(Config{}), framed(1, "x")); err == nil {
+	if _, err := decodeValue(ctx, New(remote.Config{}), framed(1, "x")); err == nil {
 		t.Error("without an address there is a schema")
 	}
 }

@@ -7,6 +7,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"weir/registry/remote"
 )
 
 // responding is a registry that responds with one status.
@@ -18,7 +20,7 @@ func (r *responding) RoundTrip(*http.Request) (*http.Response, error) {
 
 func TestCachedSchemaNeedsPermission(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		shared, forAda := New(Config{URLs: []string{"http://localhost"}}), &responding{200}
+		shared, forAda := New(remote.Config{URLs: []string{"http://localhost"}}), &responding{200}
 		ada, eve := shared.ForUser(forAda), shared.ForUser(&responding{403})
 		reads := func(r *Registry) bool {
 			_, err := decodeValue(t.Context(), r, framed(1, "\x02"))

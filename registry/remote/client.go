@@ -8,11 +8,13 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"net/http"
 	"net/url"
 	"strings"
 	"time"
 
+	"weir/internal/repeats"
 	"weir/internal/weburl"
 )
 
@@ -28,12 +30,28 @@ type Config struct {
 	MaxConnections int
 	MaxResponse    int64             // in bytes; 0 means MaxSchema
 	Transport      http.RoundTripper // sends the requests; nil connects to the addresses
+	// Log gets the failures of the registry, at most one for each address in logInterval. It may be nil.
+	Log *slog.Logger
+}
+
+const logInterval = time.Minute
+
+// Check returns an error for an invalid URL.
+func (c *Config) Check() error {
+	for _, u := range c.URLs {
+		if _, err := weburl.Parse(u); err != nil {
+			return fmt.Errorf("invalid registry URL: %w", err)
+		}
+	}
+	return nil
 }
 
 // Client sends requests to a registry. Several goroutines may use it.
 type Client struct {
-	config Config
-	http   *http.Client
+	config    Config
+	http      *http.Client
+	logged    *repeats.Filter // by address; shared with the clients of ForUser
+	isForUser bool            // denials concern one user, and are no failures
 }
 
 // New returns a client. It connects for the first request.
@@ -48,12 +66,21 @@ func New(c Config) *Client {
 		transport.MaxIdleConnsPerHost = c.MaxConnections
 		c.Transport = transport
 	}
-	return &Client{config: c, http: &http.Client{
+	return &Client{config: c, logged: new(repeats.Filter), http: &http.Client{
 		Transport: c.Transport,
 		Timeout:   c.Timeout,
 		// A redirect must not send the user to an address that is not configured.
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}}
+}
+
+// ForUser returns a client of the same registry whose transport authenticates a user.
+func (c *Client) ForUser(transport http.RoundTripper) *Client {
+	config := c.config
+	config.Transport, config.Setting = transport, ""
+	user := New(config)
+	user.logged, user.isForUser = c.logged, true
+	return user
 }
 
 // request is a request to the registry.
@@ -62,6 +89,7 @@ type request struct {
 	body         any   // becomes JSON, unless it is nil
 	limit        int64 // of the response, in bytes
 	result       any   // gets the response
+	isOptional   bool  // the caller continues if the registry denies the request or does not know it
 }
 
 // Refusal is the answer of a registry that does not do what a request asks for.
@@ -89,7 +117,10 @@ func IsUnknownID(err error) bool {
 }
 
 // Unreachable is an error of the registry itself, not of one schema.
-type Unreachable struct{ Text string }
+type Unreachable struct {
+	Text   string
+	status int // 0 without a response
+}
 
 // Error implements error.
 func (u *Unreachable) Error() string { return u.Text }
@@ -99,14 +130,58 @@ func (c *Client) get(ctx context.Context, path string, result any) error {
 }
 
 func (c *Client) call(ctx context.Context, method, path string, body, result any) error {
-	return c.send(ctx, request{method, path, body, c.config.MaxResponse, result})
+	return c.send(ctx, request{method: method, path: path, body: body, limit: c.config.MaxResponse, result: result})
+}
+
+// getOptional is get for an optional request.
+func (c *Client) getOptional(ctx context.Context, path string, result any) error {
+	return c.send(ctx, request{method: http.MethodGet, path: path, limit: c.config.MaxResponse, result: result,
+		isOptional: true})
+}
+
+// statusOf returns the HTTP status that has caused an error, or 0.
+func statusOf(err error) int {
+	if refusal, ok := errors.AsType[*Refusal](err); ok {
+		return refusal.Status
+	}
+	if unreachable, ok := errors.AsType[*Unreachable](err); ok {
+		return unreachable.status
+	}
+	return 0
+}
+
+// isTransient reports whether a request may succeed later although nothing was changed.
+func isTransient(err error) bool {
+	status := statusOf(err)
+	return err != nil && (status == 0 || status >= http.StatusInternalServerError ||
+		status == http.StatusTooManyRequests || status == http.StatusRequestTimeout)
+}
+
+// isFailure reports whether an operator must know of an error. A registry's response about one schema
+// or subject, such as that it does not exist, concerns only the caller.
+func (c *Client) isFailure(q request, err error) bool {
+	switch status := statusOf(err); {
+	case err == nil || isTransient(err):
+		return err != nil
+	case q.isOptional:
+		return false
+	case status == http.StatusUnauthorized || status == http.StatusForbidden:
+		return !c.isForUser
+	}
+	refusal, ok := errors.AsType[*Refusal](err)
+	return !ok || refusal.Code == 0
 }
 
 // send sends a request to the first address of the registry that responds.
 func (c *Client) send(ctx context.Context, q request) (err error) {
-	err = &Unreachable{"the schema registry has no address"}
+	err = &Unreachable{Text: "the schema registry has no address"}
 	for _, base := range c.config.URLs {
 		err = c.sendTo(ctx, base, q)
+		if c.config.Log != nil && c.isFailure(q, err) && !errors.Is(ctx.Err(), context.Canceled) &&
+			c.logged.IsNew(time.Now(), logInterval, base) {
+			c.config.Log.Warn("a request to the schema registry failed",
+				"registry", cmp.Or(c.config.Location, weburl.Redact(base)), "error", err.Error())
+		}
 		if _, ok := errors.AsType[*Unreachable](err); !ok {
 			break
 		}
@@ -126,7 +201,7 @@ func (c *Client) sendTo(ctx context.Context, base string, q request) error {
 	}
 	req, err := http.NewRequestWithContext(ctx, q.method, strings.TrimRight(base, "/")+q.path, body)
 	if err != nil {
-		return &Unreachable{fmt.Sprintf("the address of the schema registry is invalid: %q", weburl.Redact(base))}
+		return &Unreachable{Text: fmt.Sprintf("the address of the schema registry is invalid: %q", weburl.Redact(base))}
 	}
 	base = cmp.Or(c.config.Location, req.URL.Scheme+"://"+req.URL.Host) // messages must not contain a password
 	req.Header.Set("Accept", "application/vnd.schemaregistry.v1+json, application/json")
@@ -152,7 +227,7 @@ func (c *Client) sendTo(ctx context.Context, base string, q request) error {
 		return c.readRefusal(base, resp.StatusCode, text)
 	}
 	if json.Unmarshal(text, q.result) != nil {
-		return &Unreachable{fmt.Sprintf("%s does not respond like a schema registry", base)}
+		return &Unreachable{Text: fmt.Sprintf("%s does not respond like a schema registry", base), status: resp.StatusCode}
 	}
 	return nil
 }
@@ -165,7 +240,7 @@ func describeSilence(base string, err error) error {
 	if errors.Is(err, context.DeadlineExceeded) {
 		err = errors.New("timed out")
 	}
-	return &Unreachable{fmt.Sprintf("the schema registry at %s does not respond: %v", base, err)}
+	return &Unreachable{Text: fmt.Sprintf("the schema registry at %s does not respond: %v", base, err)}
 }
 
 // readRefusal returns the error for a response with another status than 200.
@@ -179,15 +254,15 @@ func (c *Client) readRefusal(base string, status int, text []byte) error {
 	switch {
 	case c.config.Setting != "" && (status == http.StatusUnauthorized ||
 		status == http.StatusForbidden && !isKnown):
-		return &Unreachable{fmt.Sprintf("the schema registry at %s rejected the credentials in %s (status %d)",
-			base, c.config.Setting, status)}
+		return &Unreachable{Text: fmt.Sprintf("the schema registry at %s rejected the credentials in %s (status %d)",
+			base, c.config.Setting, status), status: status}
 	case status == http.StatusNotFound:
 		return refusal
 	case isKnown && status < http.StatusInternalServerError:
 		return refusal
 	case isKnown:
-		return &Unreachable{fmt.Sprintf("the schema registry at %s responded with status %d: %.300s", base,
-			status, refusal.Message)}
+		return &Unreachable{Text: fmt.Sprintf("the schema registry at %s responded with status %d: %.300s", base,
+			status, refusal.Message), status: status}
 	}
-	return &Unreachable{fmt.Sprintf("the schema registry at %s responded with status %d", base, status)}
+	return &Unreachable{Text: refusal.Message, status: status}
 }

@@ -38,9 +38,8 @@ func (c *Client) Resolve(ctx context.Context, id schema.ID, subjects ...string) 
 	path := SchemaPath(id.Number, "")
 	whole, preferred := c.withoutContext()
 	var contexts []string
-	err := whole.get(ctx, "/contexts", &contexts)
-	if r, ok := errors.AsType[*Refusal](err); err != nil && (!ok || r.Status >= http.StatusInternalServerError ||
-		r.Status == http.StatusTooManyRequests || r.Status == http.StatusRequestTimeout) {
+	err := whole.getOptional(ctx, "/contexts", &contexts)
+	if isTransient(err) || errors.As(err, new(*Unreachable)) {
 		return Resolved{}, err
 	}
 	var matches []string
@@ -76,9 +75,131 @@ func (c *Client) Resolve(ctx context.Context, id schema.ID, subjects ...string) 
 	return first, nil
 }
 
+// defaultContext is the context of subjects whose names have none.
+const defaultContext = ":.:"
+
+// qualify returns the name of a context in the form ":.name:".
+func qualify(name string) string { return ":" + strings.Trim(name, ":") + ":" }
+
+// listContexts returns the contexts among which an id must be searched. It returns nil if there is no
+// choice: the URL names a context, or the registry has only one, or does not list them.
+func (c *Client) listContexts(ctx context.Context) (contexts []string, err error) {
+	if _, name := c.withoutContext(); name != "" {
+		return nil, nil
+	}
+	if err = c.getOptional(ctx, "/contexts", &contexts); isTransient(err) {
+		return nil, err
+	}
+	if err != nil || len(contexts) < 2 {
+		return nil, nil
+	}
+	return contexts, nil
+}
+
+// FindByID is Resolve for callers that are themselves the consumer, and so need no ErrAmbiguous: among
+// several matches it takes the default context, or else the first. If subject or the URL has a context,
+// only that one counts. The subject in selects the same schema in GetByID.
+func (c *Client) FindByID(ctx context.Context, id schema.ID, subject string) (s Schema, in string, err error) {
+	var contexts, matches []string
+	switch {
+	case id.Number == 0 || subject == "":
+	case strings.HasPrefix(subject, ":."):
+		in = subject
+	default:
+		contexts, err = c.listContexts(ctx)
+	}
+	if contexts != nil {
+		matches, _, err = c.findContexts(ctx, SchemaPath(id.Number, ""), contexts, []string{subject})
+	}
+	if err != nil {
+		return s, "", err
+	}
+	if len(matches) > 0 && !slices.Contains(matches, defaultContext) {
+		in = matches[0]
+	}
+	s, err = c.GetByID(ctx, id, in)
+	s.References = inContextOf(in, s.References)
+	return s, in, err
+}
+
+// Registration is a schema in one context.
+type Registration struct {
+	Schema
+	Subjects []string // without the context, and without deleted ones
+}
+
+// ListRegistrations returns what an id or a GUID means in each context, or in the one that the URL
+// names. The result is empty if the registry does not know it.
+func (c *Client) ListRegistrations(ctx context.Context, id schema.ID) ([]Registration, error) {
+	places, err := c.listPlaces(ctx, id)
+	if err != nil {
+		return nil, err
+	}
+	all, errs := make([]Registration, len(places)), make([]error, len(places))
+	var running sync.WaitGroup // Config.MaxConnections limits the requests
+	for i, p := range places {
+		running.Go(func() { all[i], errs[i] = c.getRegistration(ctx, p) })
+	}
+	running.Wait()
+	for _, err := range errs {
+		if err != nil && !IsUnknownID(err) && (len(places) == 1 || !isForbidden(err)) {
+			return nil, err
+		}
+	}
+	return slices.DeleteFunc(all, func(r Registration) bool { return len(r.Subjects) == 0 }), nil
+}
+
+// place is an id in a context. An empty Context stands for the only one.
+type place struct {
+	Context string `json:"context"`
+	ID      int32  `json:"id"`
+}
+
+// listPlaces returns where an id or a GUID can be registered.
+func (c *Client) listPlaces(ctx context.Context, id schema.ID) (places []place, err error) {
+	if id.Number == 0 {
+		whole, only := c.withoutContext()
+		err := whole.get(ctx, "/schemas/guids/"+id.String()+"/ids", &places)
+		if IsNotFound(err) { // also the response of a registry without GUIDs
+			return nil, nil
+		}
+		return slices.DeleteFunc(places, func(p place) bool { return only != "" && qualify(p.Context) != only }), err
+	}
+	contexts, err := c.listContexts(ctx)
+	if contexts == nil {
+		contexts = []string{""}
+	}
+	for _, name := range contexts {
+		places = append(places, place{name, id.Number})
+	}
+	return places, err
+}
+
+func (c *Client) getRegistration(ctx context.Context, p place) (r Registration, err error) {
+	var in string
+	if p.Context == "" {
+		r.Subjects, err = c.GetSubjects(ctx, p.ID)
+	} else {
+		in = qualify(p.Context)
+		err = c.getOptional(ctx, SchemaPath(p.ID, "")+"/subjects?subject="+url.QueryEscape(in), &r.Subjects)
+	}
+	if err == nil {
+		r.Schema, err = c.GetSchema(ctx, p.ID, in)
+	}
+	if err != nil {
+		return Registration{}, err
+	}
+	for i, subject := range r.Subjects {
+		if rest, ok := strings.CutPrefix(subject, ":."); ok {
+			_, r.Subjects[i], _ = strings.Cut(rest, ":")
+		}
+	}
+	return r, nil
+}
+
 // withoutContext returns a client of all contexts, and the one that the URLs end with as ":.name:", or "".
 func (c *Client) withoutContext() (whole *Client, name string) {
-	whole = &Client{config: c.config, http: c.http}
+	whole = new(*c)
 	whole.config.URLs = slices.Clone(c.config.URLs)
 	for i, address := range c.config.URLs {
 		if base, last, ok := strings.Cut(address, "/contexts/"); ok {
@@ -102,9 +223,9 @@ func (c *Client) findContexts(
 	subjects, errs := make([][]string, len(contexts)), make([]error, len(contexts))
 	var running sync.WaitGroup // Config.MaxConnections limits the requests
 	for i, name := range contexts {
-		contexts[i] = ":" + strings.Trim(name, ":") + ":"
+		contexts[i] = qualify(name)
 		running.Go(func() {
-			errs[i] = c.get(ctx, path+"/subjects?deleted=true&subject="+url.QueryEscape(contexts[i]), &subjects[i])
+			errs[i] = c.getOptional(ctx, path+"/subjects?deleted=true&subject="+url.QueryEscape(contexts[i]), &subjects[i])
 		})
 	}
 	running.Wait()

@@ -93,7 +93,7 @@ func (i *importer) addReferences(ctx context.Context, references []Reference) er
 		var found Schema
 		// A schema can refer to versions that were deleted later.
 		path := fmt.Sprintf("%s/versions/%d?deleted=true", subjectPath(r.Subject), r.Version)
-		err := i.client.send(ctx, request{http.MethodGet, path, nil, MaxSchema, &found})
+		err := i.client.send(ctx, request{method: http.MethodGet, path: path, limit: MaxSchema, result: &found})
 		if IsNotFound(err) {
 			err = fmt.Errorf("the schema registry does not have version %d of %.200s, which the schema references: %w",
 				r.Version, r.Subject, err)

@@ -122,7 +122,7 @@ func (c *Client) listVersions(
 	for i := range maxPages {
 		query.Set("offset", fmt.Sprint(i*pageLength))
 		var page []Version
-		q := request{http.MethodGet, "/schemas?" + query.Encode(), nil, maxPage, &page}
+		q := request{method: http.MethodGet, path: "/schemas?" + query.Encode(), limit: maxPage, result: &page}
 		if err := c.send(ctx, q); err != nil {
 			return nil, err
 		}

@@ -40,22 +40,44 @@ func NewTransport(configs map[string]string, prefix string) (http.RoundTripper, 
 	if ssl == nil && token == nil {
 		return nil, nil
 	}
+	var secure func(host string) *tls.Config
+	if ssl != nil {
+		secure = ssl.Client
+	}
+	if token == nil {
+		return newTransport(secure), nil
+	}
+	return &bearer{newTransport(secure), token, own["bearer.auth.logical.cluster"], own["bearer.auth.identity.pool.id"]}, nil
+}
+
+// NewTransportWith is NewTransport for certificates that are already loaded and a fixed token. Either
+// may be missing.
+func NewTransportWith(certificates *security.TLS, token string) http.RoundTripper {
+	var secure func(host string) *tls.Config
+	if certificates != nil {
+		secure = certificates.Client
+	}
+	if token == "" {
+		return newTransport(secure)
+	}
+	return &bearer{next: newTransport(secure), token: fixedToken(token)}
+}
+
+// newTransport returns a transport that connects with the TLS configuration of secure, unless that is nil.
+func newTransport(secure func(host string) *tls.Config) *http.Transport {
 	transport := http.DefaultTransport.(*http.Transport).Clone()
 	transport.MaxConnsPerHost = transportConnections
 	transport.MaxIdleConnsPerHost = transportConnections
-	if ssl != nil {
+	if secure != nil {
 		transport.Proxy = nil // through a proxy, net/http would ignore the dialer and its trust store
 		transport.DialTLSContext = func(ctx context.Context, network, address string) (net.Conn, error) {
 			ctx, cancel := context.WithTimeout(ctx, transport.TLSHandshakeTimeout)
 			defer cancel()
 			host, _, _ := net.SplitHostPort(address)
-			return (&tls.Dialer{Config: ssl.Client(host)}).DialContext(ctx, network, address)
+			return (&tls.Dialer{Config: secure(host)}).DialContext(ctx, network, address)
 		}
 	}
-	if token == nil {
-		return transport, nil
-	}
-	return &bearer{transport, token, own["bearer.auth.logical.cluster"], own["bearer.auth.identity.pool.id"]}, nil
+	return transport
 }
 
 // NewTransportOrWarn is like NewTransport, but ignores all of the configs if one is unusable. Files for
@@ -76,6 +98,10 @@ func SendsToken(t http.RoundTripper) bool {
 
 type tokenSource = func(context.Context) (string, error)
 
+func fixedToken(token string) tokenSource {
+	return func(context.Context) (string, error) { return token, nil }
+}
+
 // readToken returns nil if no token is configured.
 func readToken(configs map[string]string) (tokenSource, error) {
 	switch source, token := configs["bearer.auth.credentials.source"], configs["bearer.auth.token"]; {
@@ -88,7 +114,7 @@ func readToken(configs map[string]string) (tokenSource, error) {
 	case token == "":
 		return nil, errors.New("STATIC_TOKEN needs bearer.auth.token")
 	default:
-		return func(context.Context) (string, error) { return token, nil }, nil
+		return fixedToken(token), nil
 	}
 }
 

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
+
+	"weir/protocol/record"
 )
 
 // The headers in which Confluent's serializers can write the ID instead of before the data. The
@@ -14,6 +16,17 @@ const (
 	KeyHeader   = "__key_schema_id"
 	ValueHeader = "__value_schema_id"
 )
+
+// LastHeader returns the value of the last header with a name, or nil.
+func LastHeader(r *record.Record, name string) (last []byte) {
+	r.EachHeader(func(key, value []byte) bool {
+		if string(key) == name {
+			last = value
+		}
+		return true
+	})
+	return last
+}
 
 // ID is how a record refers to its schema: by Number, or by GUID if Number is 0.
 type ID struct {

@@ -1,6 +1,7 @@
 package validate
 
 import (
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -19,13 +20,13 @@ const maxUnknown = 100
 
 // Find returns what is known of a schema id, or nil if the registry has to be asked. isRecent tells
 // that the answer of the registry is new enough to refuse a record.
-type Find func(id int32) (s *Schema, isRecent bool)
+type Find func(id schema.ID) (s *Schema, isRecent bool)
 
 // Result is the result of a check. The records are accepted if both fields are empty.
 type Result struct {
 	// Refused lists the records that break the rule. The check ends after record.MaxRecordErrors.
 	Refused []record.RecordError
-	Unknown []int32 // ids that the registry has to be asked for
+	Unknown []schema.ID // ids that the registry has to be asked for
 }
 
 // IsFinal reports whether the answers of the registry would change nothing.
@@ -94,82 +95,105 @@ type side struct {
 	strategy Strategy
 
 	// the last accepted id, if all data with this id is accepted
-	accepted    int32
+	accepted    schema.ID
 	hasAccepted bool
 }
 
 // idSize is the size of the magic byte and the id before the data.
 const idSize = 5
 
+// verdict is the result for one id of a key or a value.
+type verdict struct {
+	id      schema.ID
+	why     string // the id breaks the rule
+	mustAsk bool   // the registry can change the verdict
+}
+
+func (v *verdict) accepts() bool { return v.why == "" && !v.mustAsk }
+
 // checkSide returns why the key or the value of a record breaks the rule, or "".
+//
+// The id in the prefix or that in the header must satisfy the rule. Neither can overrule the other:
+// applications copy id headers to records that they serialize anew, and data without a prefix can begin
+// with a zero byte.
 func (c *check) checkSide(s *side, data []byte, rec *record.Record) string {
 	if s.strategy == Unchecked || data == nil {
 		return ""
 	}
-	if len(data) < idSize || data[0] != 0 {
-		return s.explainMissingID(rec)
+	var prefix, header verdict
+	if len(data) >= idSize && data[0] == 0 {
+		id := schema.ID{Number: int32(binary.BigEndian.Uint32(data[1:]))}
+		if prefix = c.checkID(s, id, data[idSize:]); prefix.accepts() {
+			return ""
+		}
 	}
-	id := int32(binary.BigEndian.Uint32(data[1:]))
-	if s.hasAccepted && s.accepted == id {
+	if value := schema.LastHeader(rec, s.header); value != nil {
+		if id, index, ok := schema.ReadID(value); !ok {
+			header.why = fmt.Sprintf("The header %s does not contain a schema id", s.header)
+		} else if header = c.checkID(s, id, index); header.accepts() {
+			return ""
+		}
+	}
+	if prefix.mustAsk || header.mustAsk {
+		c.addUnknown(prefix)
+		c.addUnknown(header)
 		return ""
 	}
-	schema, isRecent := c.find(id)
-	if schema == nil {
-		c.addUnknown(id)
-		return ""
-	}
-	why := s.explainRefusal(id, schema, data[idSize:])
-	switch {
-	case why != "" && !isRecent:
-		c.addUnknown(id)
-		return ""
-	case why == "" && !(schema.IsProtobuf && s.strategy.needsType()):
-		s.accepted = id
-		s.hasAccepted = true
-	}
-	return why
-}
-
-func (c *check) addUnknown(id int32) {
-	if len(c.result.Unknown) < maxUnknown && !slices.Contains(c.result.Unknown, id) {
-		c.result.Unknown = append(c.result.Unknown, id)
-	}
-}
-
-// explainMissingID returns why data without an id at its beginning is refused.
-func (s *side) explainMissingID(rec *record.Record) string {
-	hasHeader := false
-	rec.EachHeader(func(name, _ []byte) bool {
-		hasHeader = string(name) == s.header
-		return !hasHeader
-	})
-	if hasHeader {
-		return fmt.Sprintf("The schema id of the %s is in the header %s, but it must be at the "+
-			"beginning of the %s", s.name, s.header, s.name)
+	if why := cmp.Or(header.why, prefix.why); why != "" {
+		return why
 	}
 	return fmt.Sprintf("The %s does not begin with a schema id: produce it with a serializer "+
 		"for the schema registry", s.name)
 }
 
+// checkID checks an id, which data follows. It is enough that it satisfies the rule in one context.
+func (c *check) checkID(s *side, id schema.ID, data []byte) verdict {
+	if s.hasAccepted && s.accepted == id {
+		return verdict{}
+	}
+	if id == (schema.ID{}) { // it would be taken for a GUID
+		return verdict{why: "The " + s.name + " has the schema id 0, which is not registered under any subject"}
+	}
+	found, isRecent := c.find(id)
+	v := verdict{id: id, mustAsk: found == nil || !isRecent}
+	for ; found != nil; found = found.Next {
+		why := s.explainRefusal(id, found, data)
+		if why == "" {
+			if !found.IsProtobuf || !s.strategy.needsType() {
+				s.accepted, s.hasAccepted = id, true
+			}
+			return verdict{}
+		}
+		v.why = cmp.Or(v.why, why)
+	}
+	return v
+}
+
+func (c *check) addUnknown(v verdict) {
+	if v.mustAsk && len(c.result.Unknown) < maxUnknown && !slices.Contains(c.result.Unknown, v.id) {
+		c.result.Unknown = append(c.result.Unknown, v.id)
+	}
+}
+
 // explainRefusal returns why the schema of a record breaks the rule, or "". data follows the id.
-func (s *side) explainRefusal(id int32, schema *Schema, data []byte) string {
-	if len(schema.Subjects) == 0 {
-		return fmt.Sprintf("The %s has the schema id %d, which is not registered under any subject",
+func (s *side) explainRefusal(id schema.ID, found *Schema, data []byte) string {
+	if len(found.Subjects) == 0 {
+		return fmt.Sprintf("The %s has the schema id %s, which is not registered under any subject",
 			s.name, id)
 	}
 	subject := s.subject
 	if s.strategy.needsType() {
-		subject = schema.typeName(data)
+		subject = found.typeName(data)
 		if subject == "" {
-			return fmt.Sprintf("The %s has the schema id %d, whose schema does not name the "+
+			return fmt.Sprintf("The %s has the schema id %s, whose schema does not name the "+
 				"record, so the record has no subject", s.name, id)
 		}
 	}
 	if s.strategy == TopicRecordName {
 		subject = s.topic + "-" + subject
 	}
-	if !slices.Contains(schema.Subjects, subject) {
-		return fmt.Sprintf("The %s has the schema id %d, which is not registered under the "+
+	if !slices.Contains(found.Subjects, subject) {
+		return fmt.Sprintf("The %s has the schema id %s, which is not registered under the "+
 			"subject %s", s.name, id, subject)
 	}
 	return ""

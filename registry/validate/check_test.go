@@ -7,6 +7,7 @@ import (
 
 	"weir/config"
 	"weir/protocol/record"
+	"weir/registry/schema"
 )
 
 // registered are the schemas of a registry, by id.
@@ -18,20 +19,36 @@ var registered = map[int32]*Schema{
 		Types: []Type{{Name: "a.First"}, {Name: "a.Outer", Nested: []Type{{Name: "a.Inner"}}}}},
 	5: {},
 	6: {Subjects: []string{"other-value"}},
+	7: {Subjects: []string{"other-value"}, Next: &Schema{Subjects: []string{"shop-value"}}},
 }
 
-func findRegistered(id int32) (*Schema, bool) { return registered[id], id != 6 }
+func findRegistered(id schema.ID) (*Schema, bool) {
+	if id == guid {
+		return registered[1], true
+	}
+	return registered[id.Number], id.Number != 6
+}
+
+var guid = schema.ID{GUID: [16]byte{1}}
+
+func withHeaders(value []byte, ids ...[]byte) func(b *record.Builder) {
+	var headers []record.Header
+	for _, id := range ids {
+		headers = append(headers, record.Header{Key: schema.ValueHeader, Value: id})
+	}
+	return func(b *record.Builder) { b.Add(1, nil, value, headers...) }
+}
 
 // framed returns data with a schema id.
 func framed(id byte, data ...byte) []byte { return append([]byte{0, 0, 0, 0, id}, data...) }
 
 func TestCheck(t *testing.T) {
-	header := record.Header{Key: "__value_schema_id", Value: []byte("\x01 and 16 bytes")}
+	data := []byte("data")
 	for name, c := range map[string]struct {
 		key, value Strategy
 		add        func(b *record.Builder)
 		refused    string // the beginning of the message for the first record
-		unknown    []int32
+		unknown    []schema.ID
 	}{
 		"nothing is checked":    {Unchecked, Unchecked, one(nil, []byte("text")), "", nil},
 		"value":                 {Unchecked, TopicName, one([]byte("k"), framed(1)), "", nil},
@@ -44,8 +61,8 @@ func TestCheck(t *testing.T) {
 		"text as key":           {TopicName, TopicName, one([]byte("hello"), framed(1)), "The key does not begin with a schema id", nil},
 		"key under value":       {TopicName, Unchecked, one(framed(1), nil), "The key has the schema id 1, which is not registered under the subject shop-key", nil},
 		"missing id":            {Unchecked, TopicName, one(nil, framed(5)), "The value has the schema id 5, which is not registered under any subject", nil},
-		"unknown id":            {Unchecked, TopicName, one(nil, framed(9)), "", []int32{9}},
-		"old refusal":           {Unchecked, TopicName, one(nil, framed(6)), "", []int32{6}},
+		"unknown id":            {Unchecked, TopicName, one(nil, framed(9)), "", []schema.ID{{Number: 9}}},
+		"old refusal":           {Unchecked, TopicName, one(nil, framed(6)), "", []schema.ID{{Number: 6}}},
 		"record name":           {Unchecked, RecordName, one(nil, framed(3)), "", nil},
 		"record name elsewhere": {Unchecked, RecordName, one(nil, framed(1)), "The value has the schema id 1, which is not registered under the subject shop.Order", nil},
 		"topic and record name": {Unchecked, TopicRecordName, one(nil, framed(3)), "", nil},
@@ -58,8 +75,17 @@ func TestCheck(t *testing.T) {
 			b.Add(1, nil, framed(4, 4, 2, 0))
 			b.Add(1, nil, framed(4, 0))
 		}, "The value has the schema id 4, which is not registered under the subject a.First", nil},
-		"id in a header": {Unchecked, TopicName, func(b *record.Builder) { b.Add(1, nil, []byte("data"), header) },
-			"The schema id of the value is in the header __value_schema_id", nil},
+		"id 0":                {Unchecked, TopicName, one(nil, framed(0)), "The value has the schema id 0, which is not registered", nil},
+		"second context":      {Unchecked, TopicName, one(nil, framed(7)), "", nil},
+		"id in a header":      {Unchecked, TopicName, withHeaders(data, framed(1)), "", nil},
+		"GUID in a header":    {Unchecked, TopicName, withHeaders(data, guid.Encode(nil)), "", nil},
+		"invalid header":      {Unchecked, TopicName, withHeaders(data, []byte("\x01 and 16 bytes")), "The header __value_schema_id does not contain", nil},
+		"last header":         {Unchecked, TopicName, withHeaders(data, framed(1), framed(3)), "The value has the schema id 3, which is not registered under the subject", nil},
+		"unknown header":      {Unchecked, TopicName, withHeaders(data, framed(9)), "", []schema.ID{{Number: 9}}},
+		"the value's header":  {TopicName, Unchecked, func(b *record.Builder) { b.Add(1, data, nil, record.Header{Key: schema.ValueHeader, Value: framed(2)}) }, "The key does not begin", nil},
+		"copied header":       {Unchecked, TopicName, withHeaders(framed(1), framed(9)), "", nil},
+		"zeros and a header":  {Unchecked, TopicName, withHeaders(framed(9), framed(1)), "", nil},
+		"message in a header": {Unchecked, RecordName, withHeaders(data, framed(4, 4, 2, 0)), "", nil},
 	} {
 		for _, codec := range []record.Codec{record.Uncompressed, record.Gzip, record.Snappy, record.LZ4, record.Zstd} {
 			b := record.Builder{Codec: codec}
@@ -87,7 +113,7 @@ func TestCheckManyRecords(t *testing.T) {
 		b.Add(1, nil, []byte(value))
 	}
 	got := Check(b.Bytes(), Rule{"shop", Unchecked, TopicName}, findRegistered)
-	if len(got.Refused) != 2 || got.Refused[0].Index != 1 || got.Refused[1].Index != 4 || !slices.Equal(got.Unknown, []int32{9}) {
+	if len(got.Refused) != 2 || got.Refused[0].Index != 1 || got.Refused[1].Index != 4 || !slices.Equal(got.Unknown, []schema.ID{{Number: 9}}) {
 		t.Errorf("%+v", got)
 	}
 	if text := got.Message(); !strings.Contains(text, "due to 2 record errors") || !strings.Contains(text, "batchIndex=4") {

@@ -20,6 +20,8 @@ type Schema struct {
 	// IsProtobuf tells that a record says after the id which of the types it has. Records of other
 	// formats have the first one.
 	IsProtobuf bool
+	// Next is what the id means in another context of the registry, or nil.
+	Next *Schema
 }
 
 // Type is a named type of a schema.

@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"net/url"
 	"strconv"
+	"strings"
 	"time"
 
 	"weir/internal/httpmemory"
@@ -24,45 +25,25 @@ const (
 // Error is an error that the registry has returned.
 type Error = remote.Refusal
 
-// Config has the addresses of a registry, and the user for it.
-type Config struct {
-	URLs []string // addresses of one registry; if one does not answer, the next is tried
-	User string   // name:password, or ""
-	// Transport sends the requests; nil connects to the addresses.
-	Transport http.RoundTripper
-	// Origin, if set, returns a number whose change makes all cached schemas obsolete.
-	Origin func() uint64
-}
-
 // Client is a client of a schema registry. Several goroutines may use it.
 type Client struct {
 	remote *remote.Client
 	cache  *remote.Cache[string, *Schema]
-	config Config
+	origin func() uint64
 	scope  string // begins the cache's keys
 }
 
-// New returns a client. It connects when the first schema is needed.
-func New(c Config) *Client {
-	return newClient(c, "", remote.NewCache[string, *Schema](httpmemory.Scale(maxCached)))
+// New returns a client. It connects when the first schema is needed. origin, if not nil, returns a
+// number whose change makes all cached schemas obsolete.
+func New(c remote.Config, origin func() uint64) *Client {
+	c.Setting, c.Timeout, c.MaxResponse = "schema.registry.basic.auth.user.info", requestTime, maxResponse
+	return &Client{remote: remote.New(c), cache: remote.NewCache[string, *Schema](httpmemory.Scale(maxCached)),
+		origin: origin}
 }
 
 // As returns a client for a user with another transport. It shares c's memory limit, but no schemas.
 func (c *Client) As(transport http.RoundTripper) *Client {
-	config := c.config
-	config.Transport = transport
-	return newClient(config, rand.Text(), c.cache)
-}
-
-func newClient(c Config, scope string, cache *remote.Cache[string, *Schema]) *Client {
-	return &Client{remote: remote.New(remote.Config{
-		URLs:        c.URLs,
-		User:        c.User,
-		Transport:   c.Transport,
-		Setting:     "schema.registry.basic.auth.user.info",
-		Timeout:     requestTime,
-		MaxResponse: maxResponse,
-	}), cache: cache, config: c, scope: scope}
+	return &Client{remote: c.remote.ForUser(transport), cache: c.cache, origin: c.origin, scope: rand.Text()}
 }
 
 // load returns the schema that is cached under a key, or finds and caches it. An age of 0 stands
@@ -71,8 +52,8 @@ func (c *Client) load(
 	key string, age time.Duration, find func() (*Schema, error),
 ) (*Schema, error) {
 	key = c.scope + key
-	if c.config.Origin != nil {
-		key = strconv.FormatUint(c.config.Origin(), 36) + " " + key
+	if c.origin != nil {
+		key = strconv.FormatUint(c.origin(), 36) + " " + key
 	}
 	if s, ok := c.cache.Get(key); ok {
 		return s, nil
@@ -95,14 +76,10 @@ func (c *Client) Get(ctx context.Context, id int32) (*Schema, error) {
 }
 
 // GetByID returns the schema with an id or a GUID. Each context of a registry has its own ids:
-// the subject says which is meant.
+// the subject says which is meant, as in remote.Client.FindByID.
 func (c *Client) GetByID(ctx context.Context, id schema.ID, subject string) (*Schema, error) {
-	key := remote.SchemaPath(id.Number, subject)
-	if id.Number == 0 {
-		key = id.String()
-	}
-	return c.load(key, 0, func() (*Schema, error) {
-		found, err := c.remote.GetByID(ctx, id, subject)
+	return c.load("/schemas/"+id.String()+" "+subject, 0, func() (*Schema, error) {
+		found, _, err := c.remote.FindByID(ctx, id, subject)
 		if err != nil {
 			return nil, err
 		}
@@ -164,7 +141,11 @@ func (c *Client) Register(ctx context.Context, subject string, s *Schema) (*Sche
 
 // locate returns the schema of a version of a subject.
 func (c *Client) locate(ctx context.Context, subject string, found remote.Version) (*Schema, error) {
-	s, err := c.GetByID(ctx, schema.ID{Number: found.ID}, subject)
+	in := "" // the version is in the subject's own context
+	if strings.HasPrefix(subject, ":.") {
+		in = subject
+	}
+	s, err := c.GetByID(ctx, schema.ID{Number: found.ID}, in)
 	if err != nil {
 		return nil, err
 	}

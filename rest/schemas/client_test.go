@@ -8,6 +8,8 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
+
+	"weir/registry/remote"
 )
 
 // newTestClient returns a client for a registry that has these answers, by method and path. It also
@@ -28,7 +30,7 @@ func newTestClient(
 		fmt.Fprint(w, answer)
 	}))
 	t.Cleanup(server.Close)
-	return New(Config{URLs: append(firstURLs, server.URL+"/")}), requests
+	return New(remote.Config{URLs: append(firstURLs, server.URL+"/")}, nil), requests
 }
 
 // TestReferences encodes a value whose schema needs another one, which needs a third.
@@ -87,7 +89,7 @@ func TestTooManyReferences(t *testing.T) {
 			{"name": %[1]q, "subject": %[1]q, "version": 1}]}`, strings.Repeat("x", next))
 	}))
 	defer server.Close()
-	_, err := New(Config{URLs: []string{server.URL}}).Get(t.Context(), 1)
+	_, err := New(remote.Config{URLs: []string{server.URL}}, nil).Get(t.Context(), 1)
 	if err == nil || !strings.Contains(err.Error(), "more than 200") {
 		t.Errorf("got %v", err)
 	}

@@ -8,13 +8,17 @@ import (
 	"fmt"
 	"strings"
 	"unicode/utf8"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"weir/registry/records"
 )
 
 // encoder converts a key or a value of a request to the bytes of a record.
 type encoder func(value json.RawMessage) ([]byte, error)
 
-// decoder converts the bytes of a record to a value that becomes JSON. idHeader can be nil.
-type decoder func(data, idHeader []byte) (any, error)
+// decoder converts the key or the value of a record to a value that becomes JSON.
+type decoder func(r *kgo.Record, p records.Part) (any, error)
 
 func isNull(value json.RawMessage) bool {
 	return len(value) == 0 || string(bytes.TrimSpace(value)) == "null"
@@ -34,7 +38,7 @@ func encodeBinary(value json.RawMessage) ([]byte, error) {
 }
 
 // decodeBinary leaves it to recordList to write bytes as base64.
-func decodeBinary(data, _ []byte) (any, error) { return data, nil }
+func decodeBinary(r *kgo.Record, p records.Part) (any, error) { return p.Of(r), nil }
 
 // encodeJSON only removes spaces, so that numbers keep all their digits.
 func encodeJSON(value json.RawMessage) ([]byte, error) {
@@ -60,7 +64,8 @@ func isCompact(valid []byte) bool {
 	return true
 }
 
-func decodeJSON(data, _ []byte) (any, error) {
+func decodeJSON(r *kgo.Record, p records.Part) (any, error) {
+	data := p.Of(r)
 	if !utf8.Valid(data) {
 		return nil, errors.New("the text is not in UTF-8")
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"weir/registry/remote"
 	"weir/registry/schema"
 	"weir/rest/schemas"
 )
@@ -21,12 +22,31 @@ func TestIDInHeader(t *testing.T) {
 	}))
 	defer registry.Close()
 	a := &API{}
-	a.Schemas = schemas.New(schemas.Config{URLs: []string{registry.URL}})
+	a.Schemas = schemas.New(remote.Config{URLs: []string{registry.URL}}, nil)
 	header := id.Encode([]byte{2, 2})
 	got, err := decodeRecord(&kgo.Record{Key: []byte("\x00\x00\x00\x00\x05\x02\x02\x08\x01"), Value: []byte("\x08\x02"),
 		Headers: []kgo.RecordHeader{{Key: schema.KeyHeader, Value: header}, {Key: schema.ValueHeader, Value: header}},
 	}, a.chooseDecoder(t.Context(), "protobuf"))
 	if text := fmt.Sprintf("%s %s", got.Key, got.Value); err != nil || text != `{"n":1} {"n":2}` {
 		t.Errorf("got %s, %v", text, err)
+	}
+}
+
+// Ids repeat across contexts, so the record's topic selects the schema.
+func TestSchemaInContext(t *testing.T) {
+	responses := map[string]string{
+		"/contexts":                  `[".",".team"]`,
+		"/schemas/ids/5/subjects:.:": `["other-value"]`, "/schemas/ids/5": `{"schema":"\"int\""}`,
+		"/schemas/ids/5/subjects:.team:": `[":.team:t-value"]`, "/schemas/ids/5:.team:": `{"schema":"\"string\""}`,
+	}
+	registry := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		fmt.Fprint(w, responses[r.URL.Path+r.URL.Query().Get("subject")])
+	}))
+	defer registry.Close()
+	var a API
+	a.Schemas = schemas.New(remote.Config{URLs: []string{registry.URL}}, nil)
+	got, err := decodeRecord(&kgo.Record{Topic: "t", Value: []byte("\x00\x00\x00\x00\x05\x02a")}, a.chooseDecoder(t.Context(), "avro"))
+	if err != nil || fmt.Sprintf("%s", got.Value) != `"a"` {
+		t.Errorf("got %s, error %v", got.Value, err)
 	}
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"weir/internal/httpmemory"
+	"weir/registry/remote"
 	"weir/rest/schemas"
 )
 
@@ -130,7 +131,7 @@ func TestManyRecords(t *testing.T) {
 func TestLargeSchema(t *testing.T) {
 	api, err := New(Config{
 		Client:  []kgo.Opt{kgo.SeedBrokers("127.0.0.1:1")},
-		Schemas: schemas.New(schemas.Config{URLs: []string{"http://127.0.0.1:1"}}),
+		Schemas: schemas.New(remote.Config{URLs: []string{"http://127.0.0.1:1"}}, nil),
 		Log:     slog.New(slog.DiscardHandler),
 	})
 	if err != nil {

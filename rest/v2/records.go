@@ -70,12 +70,12 @@ func decodeRecord(r *kgo.Record, decode decoder) (recordAnswer, error) {
 	answer := recordAnswer{Topic: r.Topic, Partition: r.Partition, Offset: r.Offset}
 	var err error
 	if r.Key != nil {
-		if answer.Key, err = decode(r.Key, records.Key.IDHeader(r)); err != nil {
+		if answer.Key, err = decode(r, records.Key); err != nil {
 			return answer, unreadable("key", r, err)
 		}
 	}
 	if r.Value != nil {
-		if answer.Value, err = decode(r.Value, records.Value.IDHeader(r)); err != nil {
+		if answer.Value, err = decode(r, records.Value); err != nil {
 			return answer, unreadable("value", r, err)
 		}
 	}

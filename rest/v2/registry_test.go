@@ -11,6 +11,7 @@ import (
 	"weir/registry/avro"
 	"weir/registry/jsonschema"
 	"weir/registry/protobuf"
+	"weir/registry/remote"
 	"weir/registry/schema"
 	"weir/registry/store"
 	"weir/rest/schemas"
@@ -44,5 +45,5 @@ func startRegistry(t *testing.T, client []kgo.Opt) *schemas.Client {
 		server.Close()
 		state.Close()
 	})
-	return schemas.New(schemas.Config{URLs: []string{server.URL}})
+	return schemas.New(remote.Config{URLs: []string{server.URL}}, nil)
 }

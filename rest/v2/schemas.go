@@ -8,7 +8,10 @@ import (
 	"fmt"
 	"net/http"
 
+	"github.com/twmb/franz-go/pkg/kgo"
+
 	"weir/internal/httpmemory"
+	"weir/registry/records"
 	"weir/registry/schema"
 	"weir/registry/serde"
 	"weir/rest/cluster"
@@ -149,19 +152,20 @@ func (a *API) chooseDecoder(ctx context.Context, format string) decoder {
 	case jsonType:
 		return decodeJSON
 	}
-	return func(data, idHeader []byte) (any, error) { return a.decodeWithSchema(ctx, data, idHeader) }
+	return func(r *kgo.Record, p records.Part) (any, error) { return a.decodeWithSchema(ctx, r, p) }
 }
 
-// decodeWithSchema decodes data by the schema in its id header, or else by that in its prefix. An
+// decodeWithSchema decodes a key or a value by the schema in its id header, or else by that in its prefix. An
 // application may have copied the header from another record.
-func (a *API) decodeWithSchema(ctx context.Context, data, idHeader []byte) (any, error) {
+func (a *API) decodeWithSchema(ctx context.Context, r *kgo.Record, p records.Part) (any, error) {
 	if a.Schemas == nil {
 		return nil, errNoRegistry
 	}
+	data, subject := p.Of(r), p.Subject(r.Topic)
 	var headerErr error
-	if id, index, ok := schema.ReadID(idHeader); ok {
+	if id, index, ok := schema.ReadID(p.IDHeader(r)); ok {
 		// A codec expects a prefix, and ignores its id.
-		value, err := a.decodeByID(ctx, id, append(schema.ID{Number: 1}.Encode(index), data...))
+		value, err := a.decodeByID(ctx, id, subject, append(schema.ID{Number: 1}.Encode(index), data...))
 		if err == nil {
 			return value, nil
 		}
@@ -171,15 +175,15 @@ func (a *API) decodeWithSchema(ctx context.Context, data, idHeader []byte) (any,
 	if !ok {
 		return nil, cmp.Or(headerErr, errors.New("it does not begin with a schema id"))
 	}
-	value, err := a.decodeByID(ctx, schema.ID{Number: id}, data)
+	value, err := a.decodeByID(ctx, schema.ID{Number: id}, subject, data)
 	if err != nil {
 		return nil, cmp.Or(headerErr, err)
 	}
 	return value, nil
 }
 
-func (a *API) decodeByID(ctx context.Context, id schema.ID, data []byte) (any, error) {
-	s, err := a.Schemas.GetByID(ctx, id, "")
+func (a *API) decodeByID(ctx context.Context, id schema.ID, subject string, data []byte) (any, error) {
+	s, err := a.Schemas.GetByID(ctx, id, subject)
 	if err != nil {
 		return nil, fmt.Errorf("schema %s: %w", id, err)
 	}

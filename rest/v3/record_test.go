@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"weir/internal/httpmemory"
+	"weir/registry/remote"
 	"weir/rest/schemas"
 	"weir/testing/testseed"
 )
@@ -65,7 +66,7 @@ func TestEncodeJSON(t *testing.T) {
 func TestShortBodies(t *testing.T) {
 	a, err := New(Config{
 		Client:  []kgo.Opt{kgo.SeedBrokers("127.0.0.1:1")},
-		Schemas: schemas.New(schemas.Config{URLs: []string{"http://127.0.0.1:1"}}),
+		Schemas: schemas.New(remote.Config{URLs: []string{"http://127.0.0.1:1"}}, nil),
 		Log:     slog.New(slog.DiscardHandler),
 	})
 	if err != nil {

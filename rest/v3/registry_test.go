@@ -14,6 +14,7 @@ import (
 	"weir/registry/avro"
 	"weir/registry/jsonschema"
 	"weir/registry/protobuf"
+	"weir/registry/remote"
 	"weir/registry/schema"
 	"weir/registry/store"
 	"weir/rest/schemas"
@@ -52,5 +53,5 @@ func newRegistry(t *testing.T, broker string) *schemas.Client {
 		server.Close()
 		s.Close()
 	})
-	return schemas.New(schemas.Config{URLs: []string{url}})
+	return schemas.New(remote.Config{URLs: []string{url}}, nil)
 }

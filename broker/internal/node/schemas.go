@@ -13,7 +13,7 @@ import (
 // or nil if there is none.
 func openSchemaRegistry(s *config.Static, own *Config, log *slog.Logger) api.SchemaRegistry {
 	prefix := "confluent." // of the configs for TLS and tokens
-	c := lookup.Config{
+	c := remote.Config{
 		URLs: s.List("confluent.schema.registry.url"),
 		User: s.String("confluent.basic.auth.user.info"),
 		Log:  log,

@@ -64,9 +64,8 @@ func connectRegistry(s Schemas, p client.Properties, warnings io.Writer) (*recor
 	if !s.UseSchemas {
 		return nil, nil
 	}
-	config := records.Config{
-		ForCommand: true,
-		User:       cmp.Or(p["schema.registry.basic.auth.user.info"], p["basic.auth.user.info"], s.User),
+	config := remote.Config{
+		User: cmp.Or(p["schema.registry.basic.auth.user.info"], p["basic.auth.user.info"], s.User),
 	}
 	for url := range strings.SplitSeq(cmp.Or(s.URLs, p["schema.registry.url"], s.Otherwise), ",") {
 		if url = strings.TrimSpace(url); url == "" {
@@ -91,5 +90,5 @@ func connectRegistry(s Schemas, p client.Properties, warnings io.Writer) (*recor
 			weburl.WarnIfClearText(warnings, "credentials", url)
 		}
 	}
-	return records.New(config), nil
+	return records.NewForCommand(config), nil
 }

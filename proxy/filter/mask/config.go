@@ -9,8 +9,8 @@ import (
 	"sync/atomic"
 
 	"weir/internal/fieldpath"
-	"weir/internal/weburl"
 	"weir/proxy/filter"
+	"weir/registry/remote"
 )
 
 // Config configures the filter.
@@ -23,12 +23,8 @@ type Config struct {
 	// Unreadable says what happens to records that cannot be masked: "null" replaces the key or
 	// value by null, and "error" stops the consumer. Default: null.
 	Unreadable string `yaml:"unreadable"`
-	// URLs of a schema registry, for records in Avro, Protobuf and JSON Schema, and its login.
-	Registry []string `yaml:"registry"`
-	User     string   `yaml:"user"`
-	Password string   `yaml:"password" secret:"true"`
-	// PasswordFile is a file that the caller of New has read into Password.
-	PasswordFile string `yaml:"password-file"`
+	// Registry is for records in Avro, Protobuf and JSON Schema. Without URLs, there is none.
+	Registry remote.Config `yaml:"-"`
 }
 
 // Rule says which fields are masked, and for which clients.
@@ -99,13 +95,11 @@ func New(c Config) (*Filter, error) {
 		}
 		f.rules = append(f.rules, parsed)
 	}
-	for _, u := range c.Registry {
-		if _, err := weburl.Parse(u); err != nil {
-			return nil, fmt.Errorf("invalid registry URL: %w", err)
-		}
+	if err := c.Registry.Check(); err != nil {
+		return nil, err
 	}
-	if len(c.Registry) > 0 {
-		f.schemas = newSchemas(c)
+	if len(c.Registry.URLs) > 0 {
+		f.schemas = newSchemas(c.Registry)
 	}
 	secret := []byte(c.Secret)
 	f.maskers.New = func() any { return newMasker(secret) }

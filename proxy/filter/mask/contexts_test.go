@@ -51,7 +51,7 @@ func TestContexts(t *testing.T) {
 			t.Fatalf("topic %s: %v", topic, code)
 		}
 		if err := record.Records(out, func(r *record.Record) bool {
-			if got = string(lastHeader(r, header)); r.Value != nil {
+			if got = string(schema.LastHeader(r, header)); r.Value != nil {
 				got = string(r.Value[schemaIDSize:])
 			}
 			return true

@@ -4,21 +4,9 @@ import (
 	"bytes"
 	"errors"
 
-	"weir/protocol/record"
 	"weir/registry/schema"
 	"weir/registry/serde"
 )
-
-// lastHeader returns the value of the last header with a name, or nil.
-func lastHeader(r *record.Record, name string) (last []byte) {
-	r.EachHeader(func(key, value []byte) bool {
-		if string(key) == name {
-			last = value
-		}
-		return true
-	})
-	return last
-}
 
 // maxLikelyID separates the ids that registries issue from most Avro data that begins with zeros.
 const maxLikelyID = 1 << 18

@@ -124,7 +124,7 @@ func (f *Filter) maskRecord(m *masker, r *record.Record, all *masks) (changed bo
 	m.largest = max(m.largest, len(r.Key), len(r.Value))
 	if len(all.key) > 0 && r.Key != nil {
 		m.subject = subject{all.topic, true}
-		key, keyChanged, err := f.maskPart(m, all.key, r.Key, lastHeader(r, schema.KeyHeader))
+		key, keyChanged, err := f.maskPart(m, all.key, r.Key, schema.LastHeader(r, schema.KeyHeader))
 		if err != nil {
 			if err = f.noteUnreadable(r, "key", err); err != nil {
 				return false, err
@@ -138,7 +138,7 @@ func (f *Filter) maskRecord(m *masker, r *record.Record, all *masks) (changed bo
 	}
 	if len(all.value) > 0 && r.Value != nil {
 		m.subject = subject{all.topic, false}
-		value, valueChanged, err := f.maskPart(m, all.value, r.Value, lastHeader(r, schema.ValueHeader))
+		value, valueChanged, err := f.maskPart(m, all.value, r.Value, schema.LastHeader(r, schema.ValueHeader))
 		if err != nil {
 			if err = f.noteUnreadable(r, "value", err); err != nil {
 				return false, err

@@ -9,6 +9,7 @@ import (
 
 	"weir/protocol"
 	"weir/protocol/record"
+	"weir/registry/remote"
 	"weir/registry/schema"
 	"weir/registry/serde"
 )
@@ -89,7 +90,7 @@ const unusedRegistry = "http://127.0.0.1:1"
 func testFilter(t testing.TB, registry string, r Rule) *Filter {
 	t.Helper()
 	r.Topics = []string{"*"}
-	f, err := New(Config{Secret: testSecret, Registry: []string{registry}, Rules: []Rule{r}})
+	f, err := New(Config{Secret: testSecret, Registry: remote.Config{URLs: []string{registry}}, Rules: []Rule{r}})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -75,11 +75,8 @@ type schemas struct {
 	last     *remote.Cache[schemaKey, meaning] // without expiry, for the outages of the registry
 }
 
-func newSchemas(c Config) *schemas {
-	setup := remote.Config{URLs: c.Registry, MaxConnections: maxConnections}
-	if c.User != "" {
-		setup.User = c.User + ":" + c.Password
-	}
+func newSchemas(setup remote.Config) *schemas {
+	setup.MaxConnections = maxConnections
 	return &schemas{registry: remote.New(setup), known: remote.NewCache[schemaKey, format](maxKnown),
 		last: remote.NewCache[schemaKey, meaning](maxKnown)}
 }

@@ -9,27 +9,23 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/weburl"
 	"weir/protocol"
 	"weir/protocol/messageset"
 	"weir/protocol/record"
 	"weir/proxy/filter"
 	"weir/registry/lookup"
+	"weir/registry/remote"
 	"weir/registry/validate"
 )
 
 // Config configures the filter.
 type Config struct {
-	Registry []string `yaml:"registry"` // URLs of one schema registry
-	User     string   `yaml:"user"`
-	Password string   `yaml:"password" secret:"true"`
-	Topics   []string `yaml:"topics"` // names, where * matches any characters
+	Registry remote.Config `yaml:"-"`
+	Topics   []string      `yaml:"topics"` // names, where * matches any characters
 	// The strategies for keys and values, such as TopicNameStrategy. If both are empty, values
 	// have this strategy.
 	Key   string `yaml:"key"`
 	Value string `yaml:"value"`
-	// PasswordFile is a file that the caller of New has read into Password.
-	PasswordFile string `yaml:"password-file"`
 }
 
 // patience is how long a request waits for the schema registry. The producer sends the records
@@ -50,13 +46,11 @@ type Filter struct {
 
 // New returns a filter that asks the registry of c.
 func New(c Config) (*Filter, error) {
-	if len(c.Registry) == 0 {
+	if len(c.Registry.URLs) == 0 {
 		return nil, errors.New("no registry is configured: set its URL, such as http://registry:8081")
 	}
-	for _, u := range c.Registry {
-		if _, err := weburl.Parse(u); err != nil {
-			return nil, fmt.Errorf("invalid registry URL: %w", err)
-		}
+	if err := c.Registry.Check(); err != nil {
+		return nil, err
 	}
 	if len(c.Topics) == 0 {
 		return nil, errors.New(`no topics are configured: use "*" for all`)
@@ -66,11 +60,7 @@ func New(c Config) (*Filter, error) {
 			return nil, fmt.Errorf("topics: %q: %w", p, err)
 		}
 	}
-	setup := lookup.Config{URLs: c.Registry}
-	if c.User != "" {
-		setup.User = c.User + ":" + c.Password
-	}
-	f := &Filter{topics: c.Topics, registry: lookup.New(setup)}
+	f := &Filter{topics: c.Topics, registry: lookup.New(c.Registry)}
 	var err error
 	if c.Key != "" {
 		f.rule.Key, err = parseStrategy(c.Key)

@@ -15,6 +15,7 @@ import (
 	"weir/protocol/record"
 	"weir/proxy/filter"
 	"weir/proxy/filter/tenant"
+	"weir/registry/remote"
 )
 
 // startRegistry starts a schema registry that has only schema 1, under one subject.
@@ -64,7 +65,7 @@ func produce(topic string, values ...string) kmsg.ProduceRequestTopic {
 
 // The cluster gets only the partitions without refused records. The client gets a result for all.
 func TestRefusals(t *testing.T) {
-	x := begin(t, Config{Registry: []string{startRegistry(t, "shop-value")}, User: "ann", Password: "hush", Topics: []string{"shop*"}})
+	x := begin(t, Config{Registry: remote.Config{URLs: []string{startRegistry(t, "shop-value")}, User: "ann:hush"}, Topics: []string{"shop*"}})
 	q := &kmsg.ProduceRequest{Acks: -1, Topics: []kmsg.ProduceRequestTopic{
 		produce("shop", good, "text", unknown), produce("shop2", good), produce("notes", "text"),
 	}}
@@ -93,7 +94,7 @@ func TestRefusals(t *testing.T) {
 }
 
 func TestAfterTenant(t *testing.T) {
-	f, err := New(Config{Registry: []string{startRegistry(t, "shop-value")}, User: "ann", Password: "hush", Topics: []string{"shop"}})
+	f, err := New(Config{Registry: remote.Config{URLs: []string{startRegistry(t, "shop-value")}, User: "ann:hush"}, Topics: []string{"shop"}})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -114,7 +115,7 @@ func TestAfterTenant(t *testing.T) {
 // The filter answers a request with only refused records. Without acks there is no answer, so the
 // proxy closes the connection.
 func TestOnlyRefusals(t *testing.T) {
-	c := Config{Registry: []string{startRegistry(t, "Order")}, User: "ann", Password: "hush", Topics: []string{"*"}, Value: "RecordNameStrategy"}
+	c := Config{Registry: remote.Config{URLs: []string{startRegistry(t, "Order")}, User: "ann:hush"}, Topics: []string{"*"}, Value: "RecordNameStrategy"}
 	for acks, topic := range map[int16]kmsg.ProduceRequestTopic{1: produce("a", "text"), 0: produce("a", "text", good)} {
 		x := begin(t, c)
 		resp, err := x.Request(&kmsg.ProduceRequest{Acks: acks, Topics: []kmsg.ProduceRequestTopic{topic}})
@@ -136,7 +137,7 @@ func TestOnlyRefusals(t *testing.T) {
 
 // The messages of old clients are checked too, and reach the cluster as they are.
 func TestOldMessages(t *testing.T) {
-	c := Config{Registry: []string{startRegistry(t, "a-value")}, User: "ann", Password: "hush", Topics: []string{"a"}}
+	c := Config{Registry: remote.Config{URLs: []string{startRegistry(t, "a-value")}, User: "ann:hush"}, Topics: []string{"a"}}
 	for value, refused := range map[string]bool{good: false, "text": true} {
 		var b record.Builder
 		b.Add(1, nil, []byte(value))
@@ -156,7 +157,7 @@ func TestOldMessages(t *testing.T) {
 // Without an answer of the registry, producers get an error after which they try again. Earlier
 // requests are sent before the filter waits.
 func TestNoAnswer(t *testing.T) {
-	x := begin(t, Config{Registry: []string{startRegistry(t, "a-value")}, Topics: []string{"a"}})
+	x := begin(t, Config{Registry: remote.Config{URLs: []string{startRegistry(t, "a-value")}}, Topics: []string{"a"}})
 	flushed := false
 	x.Flush = func() error { flushed = true; return nil }
 	resp, err := x.Request(&kmsg.ProduceRequest{Acks: 1, Topics: []kmsg.ProduceRequestTopic{produce("a", good)}})
@@ -171,7 +172,7 @@ func TestNoAnswer(t *testing.T) {
 
 // Records of other topics are forwarded unread.
 func TestOtherTopics(t *testing.T) {
-	x := begin(t, Config{Registry: []string{"http://registry:8081"}, Topics: []string{"shop"}})
+	x := begin(t, Config{Registry: remote.Config{URLs: []string{"http://registry:8081"}}, Topics: []string{"shop"}})
 	for topic, want := range map[string]bool{"shop": false, "notes": true} {
 		if got, err := x.Start(&protocol.ProduceStart{Topics: 1, Topic: []byte(topic)}); got != want || err != nil {
 			t.Errorf("%s: %t, %v", topic, got, err)
@@ -185,14 +186,14 @@ func TestOtherTopics(t *testing.T) {
 func TestConfig(t *testing.T) {
 	url, topics := []string{"http://registry:8081"}, []string{"*"}
 	for _, c := range []Config{
-		{}, {Registry: url}, {Registry: []string{"registry:8081"}, Topics: topics}, {Registry: url, Topics: []string{"["}},
-		{Registry: url, Topics: topics, Value: "Mine"}, {Registry: url, Topics: topics, Key: "Mine"},
+		{}, {Registry: remote.Config{URLs: url}}, {Registry: remote.Config{URLs: []string{"registry:8081"}}, Topics: topics}, {Registry: remote.Config{URLs: url}, Topics: []string{"["}},
+		{Registry: remote.Config{URLs: url}, Topics: topics, Value: "Mine"}, {Registry: remote.Config{URLs: url}, Topics: topics, Key: "Mine"},
 	} {
 		if _, err := New(c); err == nil {
 			t.Errorf("%+v is accepted", c)
 		}
 	}
-	f, err := New(Config{Registry: url, Topics: topics, Key: "TopicNameStrategy"})
+	f, err := New(Config{Registry: remote.Config{URLs: url}, Topics: topics, Key: "TopicNameStrategy"})
 	if err != nil || f.rule.Key == 0 || f.rule.Value != 0 {
 		t.Errorf("%+v, %v", f, err)
 	}
