@@ -152,7 +152,7 @@ func TestRegistryIsDown(t *testing.T) {
 			t.Cleanup(cancel)
 			return ctx
 		}
-		if err := r.requestSchemas(patience(), numbers(1)); err != errSlow {
+		if err := r.requestSchemas(patience(), numbers(1)); !errors.Is(err, errSlow) {
 			t.Fatal(err)
 		}
 		time.Sleep(answerWithin)
@@ -239,7 +239,7 @@ func TestLimits(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if err := r.requestSchemas(t.Context(), numbers(maxRunning+1)); err != errBusy {
+	if err := r.requestSchemas(t.Context(), numbers(maxRunning+1)); !errors.Is(err, errBusy) {
 		t.Error(err)
 	}
 }

@@ -160,16 +160,16 @@ func isTransient(err error) bool {
 // isFailure reports whether an operator must know of an error. A registry's response about one schema
 // or subject, such as that it does not exist, concerns only the caller.
 func (c *Client) isFailure(q request, err error) bool {
+	refusal, isRefusal := errors.AsType[*Refusal](err)
 	switch status := statusOf(err); {
 	case err == nil || isTransient(err):
 		return err != nil
-	case q.isOptional:
+	case q.isOptional && isRefusal:
 		return false
 	case status == http.StatusUnauthorized || status == http.StatusForbidden:
 		return !c.isForUser
 	}
-	refusal, ok := errors.AsType[*Refusal](err)
-	return !ok || refusal.Code == 0
+	return !isRefusal || refusal.Code == 0
 }
 
 // send sends a request to the first address of the registry that responds.

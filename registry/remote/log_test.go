@@ -8,6 +8,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"weir/registry/schema"
 )
 
 type fixedResponse struct {
@@ -61,5 +63,15 @@ func TestFailuresAreLogged(t *testing.T) {
 				t.Errorf("%+v: want %d lines, got:\n%s", c, want, &text)
 			}
 		})
+	}
+}
+
+// Resolve ends at its first request if a gateway responds instead of the registry.
+func TestFailedListOfContextsIsLogged(t *testing.T) {
+	var text strings.Builder
+	c := New(Config{URLs: []string{"http://registry.invalid"}, Transport: fixedResponse{401, "<html>"},
+		Log: slog.New(slog.NewTextHandler(&text, nil))})
+	if _, err := c.Resolve(t.Context(), schema.ID{Number: 1}, "t-value"); err == nil || !strings.Contains(text.String(), "status 401") {
+		t.Errorf("error %v, log %q", err, &text)
 	}
 }
