@@ -101,7 +101,8 @@ func (p *Control) ServeIn(directory string) error {
 		BaseContext:       func(net.Listener) context.Context { return ctx },
 		ErrorLog:          slog.NewLogLogger(p.log.Handler(), slog.LevelDebug),
 	}
-	go p.server.Serve(l) // Close ends it
+	server := p.server
+	go func() { _ = server.Serve(l) }() // Close ends it
 	return nil
 }
 
