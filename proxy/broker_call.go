@@ -2,6 +2,7 @@ package proxy
 
 import (
 	"context"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -17,6 +18,7 @@ type brokerCall struct {
 	part
 	key, version int16
 	correlation  int32
+	wait         time.Duration   // see waitOf
 	retry        []byte          // a copy of a small request, to repeat it at another broker
 	ctx          context.Context // ends with the client connection
 	connection   *brokerConn     // on which it was sent; nil if it was not
@@ -42,7 +44,7 @@ type brokerCall struct {
 // newBrokerCall creates the call for a part of a request.
 func newBrokerCall(c *conn, p part) *brokerCall {
 	return &brokerCall{
-		part: p, key: p.request.Key(), version: p.request.GetVersion(),
+		part: p, key: p.request.Key(), version: p.request.GetVersion(), wait: waitOf(p.request),
 		ctx: c.ctx, done: make(chan struct{}), memory: &c.proxy.responseMemory,
 	}
 }

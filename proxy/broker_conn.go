@@ -34,6 +34,7 @@ type brokerConn struct {
 	lastSilent   int32
 	lastSilentAt time.Time
 	err          error // why the connection has ended
+	watch        watch
 
 	ended        chan struct{} // closed when the goroutine that reads responses has ended
 	stopWatching func() bool   // stops watching the client connection, whose end closes this one
@@ -85,6 +86,7 @@ func (b *brokerConn) register(call *brokerCall) error {
 		b.lastSilentAt = b.client.proxy.cfg.Now()
 	} else {
 		b.unanswered = append(b.unanswered, call)
+		b.startWatch()
 	}
 	return nil
 }

@@ -14,6 +14,10 @@ type brokerConns struct {
 // brokerConn returns an open connection to a broker, or to any broker if id is -1.
 func (b *brokerConns) brokerConn(id int32) (*brokerConn, error) {
 	if open := b.brokers[id]; open != nil {
+		if b.cluster.leadsToWrongBroker(id, open.upstream) {
+			open.upstream.Close()
+			<-open.ended
+		}
 		renew := open.upstream.mustRenewLogin(b.conn.proxy.cfg.Now)
 		if !open.hasEnded() && (!renew || open.reauthenticate() == nil) {
 			return open, nil
@@ -35,14 +39,20 @@ func (b *brokerConns) brokerConn(id int32) (*brokerConn, error) {
 
 // dialBroker connects to a broker, or to any broker if id is -1.
 func (b *brokerConns) dialBroker(id int32) (*brokerConn, error) {
-	if b.site == nil {
-		return dialBrokerConn(b.conn, b.cluster, id)
-	}
-	if b.site.down.Load() {
+	if b.site != nil && b.site.down.Load() {
 		return nil, fmt.Errorf("%w: %w", errDial, errSiteDown)
 	}
+	seesOneBroker := id >= 0 && b.conn.seesOneBroker.Load()
+	if seesOneBroker {
+		if err := b.cluster.checkNotSilent(id); err != nil {
+			return nil, err
+		}
+	}
 	opened, err := dialBrokerConn(b.conn, b.cluster, id)
-	if err != nil {
+	if err != nil && seesOneBroker {
+		b.cluster.probe(b.cluster.brokerAddr(id)) // the next request must not wait for a silent broker again
+	}
+	if err != nil && b.site != nil {
 		b.site.reportFailure()
 	}
 	return opened, err

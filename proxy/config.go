@@ -57,8 +57,15 @@ type Config struct {
 	// KnownBrokers are those that HandOver of another proxy has returned. Clients can connect to
 	// them from the start on.
 	KnownBrokers []KnownBroker
+	// RememberedBrokers are those that RememberBrokers got before the latest start. The proxy
+	// tries their addresses if no server of Cluster.Upstream responds.
+	RememberedBrokers []KnownBroker
+	// RememberBrokers gets the brokers of all clusters after their addresses have changed; nil means
+	// that they are forgotten when the proxy ends.
+	RememberBrokers func([]KnownBroker) error
 
-	limits budget.Limits // zero means the process's limits
+	refreshEvery time.Duration // zero means defaultRefresh
+	limits       budget.Limits // zero means the process's limits
 
 	Logger *slog.Logger
 	Now    func() time.Time // nil means time.Now
@@ -203,6 +210,7 @@ func checkListenAddresses(clusters []Cluster) error {
 }
 
 func (c *Config) setDefaults() {
+	c.refreshEvery = cmp.Or(c.refreshEvery, defaultRefresh)
 	c.MaxRequestBytes = cmp.Or(c.MaxRequestBytes, 100<<20)
 	c.Memory = cmp.Or(c.Memory, defaultMemory)
 	c.DialTimeout = cmp.Or(c.DialTimeout, 10*time.Second)

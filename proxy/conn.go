@@ -27,10 +27,11 @@ type conn struct {
 	proxy   *Proxy
 	cluster *cluster
 	// The broker whose address the client connected to; -1 for the bootstrap address.
-	brokerID int32
-	view     clientView
-	ctx      context.Context
-	cancel   context.CancelFunc
+	brokerID     int32
+	mayBeUnknown bool // brokerID is from a server name
+	view         clientView
+	ctx          context.Context
+	cancel       context.CancelFunc
 
 	clientConn net.Conn
 	recorded   net.Conn // clientConn, wrapped by the recorder; nil if nothing is recorded
@@ -44,6 +45,7 @@ type conn struct {
 	clientID string // of the latest request
 	// The client can see only one broker at an address: see showOneBroker.
 	seesOneBroker atomic.Bool
+	splitWaitMs   atomic.Int32 // see leaveSession
 	login         clientLogin
 	passing       passingLogin
 	// SASL tokens without headers that are still to come (SaslHandshake v0)
@@ -91,6 +93,7 @@ func newConn(l *listener, nc net.Conn) *conn {
 		client: filter.Client{Remote: nc.RemoteAddr().String()},
 		view:   clientView{cluster: l.cluster, generation: l.cluster.generation.Load(), host: localHost(nc)},
 	}
+	c.splitWaitMs.Store(maxSplitWaitMs)
 	c.fromClient.gate = &c.gate
 	c.gate.isHeld = c.isInConversation
 	c.lifetime = newLifetime(c.proxy.cfg.Now())
@@ -173,11 +176,23 @@ func (c *conn) readPreamble() error {
 	var err error
 	if c.cluster.config().SNI {
 		c.brokerID, err = c.cluster.brokerByServerName(state.ServerName)
+		c.mayBeUnknown = c.brokerID >= 0
 	}
 	if state.ServerName != "" && !security.Covers(c.cluster.config().TLS, c.view.host) {
 		c.view.host = state.ServerName // the client could not verify the address
 	}
 	return err
+}
+
+// meteredBroker returns the broker in the metrics of a request. Clients can invent ids in server names, and
+// each id would be a time series.
+func (c *conn) meteredBroker() int32 {
+	if c.mayBeUnknown {
+		if c.mayBeUnknown = c.cluster.offeredBroker(c.brokerID) == nil; c.mayBeUnknown {
+			return -1
+		}
+	}
+	return c.brokerID
 }
 
 // endAfterPanic recovers from a panic, and ends only the connection that caused it.

@@ -26,6 +26,8 @@ type directForwarder struct {
 	toBroker       *sink
 	fromBroker     *source
 	responsesEnded chan struct{} // closed when the response goroutine has ended
+	verifiedAt     time.Time     // see verifyBroker
+	hasListed      bool          // a Metadata request has passed verifyBroker
 	stopWatching   func() bool   // stops watching the client connection
 }
 
@@ -40,9 +42,6 @@ func newDirectForwarder(c *conn) *directForwarder {
 func (d *directForwarder) connect() error {
 	c := d.conn
 	if d.upstream != nil {
-		if c.cluster.leadsToWrongBroker(c.brokerID, d.upstream) {
-			return errWrongBroker // the client connects again, and then reaches the right broker
-		}
 		if d.upstream.mustRenewLogin(c.proxy.cfg.Now) {
 			return d.reauthenticate()
 		}
@@ -114,7 +113,7 @@ func (d *directForwarder) forwardUnread(request pendingRequest, size int) (done 
 			return false, err
 		}
 	}
-	if err := d.connect(); err != nil {
+	if err := d.verifyBroker(&request); err != nil {
 		return false, err
 	}
 	if !request.noResponse && !d.queue.push(request) {
@@ -140,12 +139,6 @@ func (d *directForwarder) forwardDecoded(
 	request pendingRequest, decoded kmsg.Request, frame *heldFrame,
 ) error {
 	d.conn.readLogin(&request, decoded)
-	if q, ok := decoded.(*kmsg.ApiVersionsRequest); ok && d.conn.cluster.config().Standby != nil {
-		// After a switch, the broker would answer with REBOOTSTRAP_REQUIRED. Java clients 4.4 throw
-		// an exception from poll if another response arrives together with that error.
-		removeExpectedBroker(q)
-		frame.outdated = true
-	}
 	if s, ok := decoded.(*kmsg.SASLHandshakeRequest); ok && request.version == 0 {
 		request.saslTokens = saslTokenCount[s.Mechanism]
 		if request.saslTokens == 0 {
@@ -153,8 +146,14 @@ func (d *directForwarder) forwardDecoded(
 				protocol.ErrMalformed, s.Mechanism)
 		}
 	}
-	if err := d.connect(); err != nil {
+	if err := d.verifyBroker(&request); err != nil {
 		return err
+	}
+	if q, ok := decoded.(*kmsg.ApiVersionsRequest); ok && (d.conn.cluster.config().Standby != nil || d.upstream.isGuess) {
+		// After a switch, or if it is another one, the broker would answer with REBOOTSTRAP_REQUIRED. Java clients
+		// 4.4 throw an exception from poll if another response arrives together with that error.
+		removeExpectedBroker(q)
+		frame.outdated = true
 	}
 	if request.exchange != nil && request.exchange.Twice {
 		duplicate := request

@@ -25,6 +25,7 @@ func (d *directForwarder) forwardResponses() error {
 	for {
 		err := d.forwardNextResponse()
 		if (errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF)) && d.queue.len() > 0 {
+			signal(d.conn.cluster.doubted)
 			return &unansweredError{broker: d.upstream.RemoteAddr()}
 		}
 		if err != nil {

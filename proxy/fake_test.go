@@ -22,7 +22,8 @@ import (
 )
 
 func init() {
-	drainTime = time.Minute // the machine may be busy
+	drainTime = time.Minute         // the machine may be busy
+	defaultRefresh = 24 * time.Hour // the fakes expect only their test's requests
 }
 
 // fake is an upstream broker whose responses the test chooses.
@@ -186,12 +187,19 @@ func requestFrame(req kmsg.Request, correlation int32, clientID string) []byte {
 // start starts a proxy with one cluster.
 func start(t testing.TB, v Cluster, upstream ...string) (*Proxy, *logs) {
 	t.Helper()
+	return startLogged(t, Config{}, v, upstream...)
+}
+
+// startLogged is start with further fields of the Config.
+func startLogged(t testing.TB, cfg Config, v Cluster, upstream ...string) (*Proxy, *logs) {
+	t.Helper()
 	l := new(logs)
 	v.Upstream = upstream
 	if v.Listen == "" {
 		v.Listen = "127.0.0.1:0"
 	}
-	p, err := Start(Config{Clusters: []Cluster{v}, Logger: slog.New(slog.NewTextHandler(l, &slog.HandlerOptions{Level: slog.LevelDebug}))})
+	cfg.Clusters, cfg.Logger = []Cluster{v}, slog.New(slog.NewTextHandler(l, &slog.HandlerOptions{Level: slog.LevelDebug}))
+	p, err := Start(cfg)
 	if err != nil {
 		t.Fatal(err)
 	}

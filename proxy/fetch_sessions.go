@@ -16,10 +16,10 @@ import (
 
 const (
 	maxSessions = 64 // for each connection; clients use one
-	// maxSplitWaitMs is the longest wait for records, in milliseconds, if several brokers get a
-	// part of one Fetch. The response is sent when the slowest broker has answered, so records
-	// from the others would otherwise be delayed.
-	maxSplitWaitMs = 100
+	// If several brokers get a part of one Fetch, the response is sent when the slowest has responded. So they
+	// do not wait for records after a response that had some. While responses are empty, the wait doubles
+	// between these limits.
+	minSplitWaitMs, maxSplitWaitMs = 4, 100
 )
 
 // fetchSessions holds the fetch sessions of a connection by session id.
@@ -108,17 +108,30 @@ func (r *router) planFullFetch(q *kmsg.FetchRequest) (routePlan, error) {
 		return p, nil
 	}
 	for _, part := range p.parts {
-		leaveSession(part.request.(*kmsg.FetchRequest))
+		r.conn.leaveSession(part.request.(*kmsg.FetchRequest))
 	}
 	p.requestChanged = true
 	return p, nil
 }
 
 // leaveSession prepares a part of a Fetch that several brokers answer.
-func leaveSession(part *kmsg.FetchRequest) {
+func (c *conn) leaveSession(part *kmsg.FetchRequest) {
 	part.SessionEpoch = -1 // without a session
 	part.ForgottenTopics = nil
-	part.MaxWaitMillis = min(part.MaxWaitMillis, maxSplitWaitMs)
+	part.MaxWaitMillis = min(part.MaxWaitMillis, c.splitWaitMs.Load())
+}
+
+// adaptSplitWait sets the wait of the next split Fetch.
+func (c *conn) adaptSplitWait(last *kmsg.FetchResponse) {
+	for i := range last.Topics {
+		for j := range last.Topics[i].Partitions {
+			if len(last.Topics[i].Partitions[j].RecordBatches) > 0 {
+				c.splitWaitMs.Store(0)
+				return
+			}
+		}
+	}
+	c.splitWaitMs.Store(min(max(2*c.splitWaitMs.Load(), minSplitWaitMs), maxSplitWaitMs))
 }
 
 // rememberSession remembers the fetch session that a response has created.

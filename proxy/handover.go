@@ -24,13 +24,7 @@ func (p *Proxy) HandOver() (sockets []net.Listener, brokers []KnownBroker) {
 	for _, c := range p.clusters {
 		c.mu.Lock() // no port is about to be opened
 		defer c.mu.Unlock()
-		for _, b := range c.brokers {
-			if b.offerErr == nil {
-				brokers = append(brokers, KnownBroker{
-					Cluster: c.name, Upstream: c.config().Upstream, ID: b.id, Addr: b.addr,
-				})
-			}
-		}
+		brokers = append(brokers, c.knownBrokers()...)
 	}
 	p.handover.begin()
 	p.mu.Lock()
@@ -58,24 +52,21 @@ func (p *Proxy) StopAccepting() {
 	p.accepting.Wait() // so that Drain knows the latest connections
 }
 
-// offerKnown offers the brokers that clients know already. If the cluster has another upstream now,
-// their addresses have to be found out again. The caller holds c.mu.
+// offerKnown offers the brokers that clients know already. The caller holds c.mu.
 func (c *cluster) offerKnown(all []KnownBroker) {
+	for _, known := range c.selectOwn(all) {
+		c.restoreBroker(known.ID, known.Addr)
+	}
+}
+
+// selectOwn returns the cluster's brokers. If it has another upstream now, they have no addresses.
+func (c *cluster) selectOwn(all []KnownBroker) []KnownBroker {
+	own := slices.DeleteFunc(slices.Clone(all), func(b KnownBroker) bool { return b.Cluster != c.name })
 	isOurs := func(addr string) bool { return slices.Contains(c.config().Upstream, addr) }
-	hasSameUpstream := slices.ContainsFunc(all, func(known KnownBroker) bool {
-		return known.Cluster == c.name && (isOurs(known.Addr) || slices.ContainsFunc(known.Upstream, isOurs))
-	})
-	for _, known := range all {
-		if known.Cluster != c.name {
-			continue
-		}
-		b := &broker{id: known.ID}
-		if hasSameUpstream {
-			b.addr = known.Addr
-		}
-		c.brokers[b.id] = b
-		if b.offerErr = c.offerBroker(b); b.offerErr != nil {
-			c.log.Error("broker cannot be advertised to clients yet", "broker", b.id, "error", b.offerErr.Error())
+	if !slices.ContainsFunc(own, func(b KnownBroker) bool { return isOurs(b.Addr) || slices.ContainsFunc(b.Upstream, isOurs) }) {
+		for i := range own {
+			own[i].Addr = ""
 		}
 	}
+	return own
 }

@@ -11,23 +11,34 @@ const maxKnown = 1 << 18
 
 // metadataCache remembers which broker is responsible for each partition, group and transactional
 // id. It learns from the responses that pass through the proxy. An outdated entry corrects itself:
-// the wrong broker returns an error, the client asks for metadata or the coordinator, and the proxy
-// learns from that response.
+// the wrong broker returns an error, and all entries that name it are looked up again at their next use.
 type metadataCache struct {
 	mu           sync.RWMutex
 	topics       map[string]*topicLeaders
 	topicsByID   map[[16]byte]*topicLeaders
-	partitions   int              // of all topics
-	groups       map[string]int32 // the coordinator of each group
-	transactions map[string]int32 // the coordinator of each transactional id
+	partitions   int                    // of all topics
+	groups       map[string]coordinator // the coordinator of each group
+	transactions map[string]coordinator // the coordinator of each transactional id
 	controller   int32
 	leaderMoves  uint64 // how often a leader has changed
+
+	// An entry is in doubt if it was learned before the last error of its broker.
+	doubts              uint64           // counts those errors, and so serves as a clock
+	doubtedAt           map[int32]uint64 // by broker
+	controllerLearnedAt uint64
+}
+
+// coordinator is the broker of a group or transactional id.
+type coordinator struct {
+	broker    int32
+	learnedAt uint64
 }
 
 type topicLeaders struct {
-	name    string
-	id      [16]byte
-	leaders map[int32]partitionLeader // by partition
+	name      string
+	id        [16]byte
+	leaders   map[int32]partitionLeader // by partition
+	learnedAt uint64
 }
 
 // partitionLeader is the leader of a partition, -1 if there is none, and its epoch, -1 if it is
@@ -35,7 +46,7 @@ type topicLeaders struct {
 type partitionLeader struct{ broker, epoch int32 }
 
 func newMetadataCache() *metadataCache {
-	m := &metadataCache{controller: -1}
+	m := &metadataCache{controller: -1, doubtedAt: map[int32]uint64{}}
 	m.forgetAll()
 	return m
 }
@@ -53,8 +64,8 @@ func (m *metadataCache) forgetAll() {
 	m.topics = map[string]*topicLeaders{}
 	m.topicsByID = map[[16]byte]*topicLeaders{}
 	m.partitions = 0
-	m.groups = map[string]int32{}
-	m.transactions = map[string]int32{}
+	m.groups = map[string]coordinator{}
+	m.transactions = map[string]coordinator{}
 }
 
 // learnMetadata learns from a Metadata response.
@@ -62,7 +73,7 @@ func (m *metadataCache) learnMetadata(r *kmsg.MetadataResponse) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if r.Version >= 1 {
-		m.controller = r.ControllerID
+		m.controller, m.controllerLearnedAt = r.ControllerID, m.doubts
 	}
 	for i := range r.Topics {
 		// The leader of a partition reports the errors of its topic as well.
@@ -73,7 +84,7 @@ func (m *metadataCache) learnMetadata(r *kmsg.MetadataResponse) {
 }
 
 func (m *metadataCache) learnTopic(t *kmsg.MetadataResponseTopic) {
-	topic := &topicLeaders{id: t.TopicID, leaders: map[int32]partitionLeader{}}
+	topic := &topicLeaders{id: t.TopicID, leaders: map[int32]partitionLeader{}, learnedAt: m.doubts}
 	if t.Topic != nil {
 		topic.name = *t.Topic
 	}
@@ -184,12 +195,7 @@ func (m *metadataCache) controllerID() int32 {
 func (m *metadataCache) leaderOf(p topicPartition) (leader int32, known bool) {
 	m.mu.RLock()
 	defer m.mu.RUnlock()
-	var t *topicLeaders
-	if p.topic != "" {
-		t = m.topics[p.topic]
-	} else {
-		t = m.topicsByID[p.id]
-	}
+	t := m.topicOf(p)
 	if t == nil {
 		return -1, false
 	}
@@ -198,6 +204,39 @@ func (m *metadataCache) leaderOf(p topicPartition) (leader int32, known bool) {
 		return -1, false
 	}
 	return l.broker, true
+}
+
+func (m *metadataCache) topicOf(p topicPartition) *topicLeaders {
+	if p.topic != "" {
+		return m.topics[p.topic]
+	}
+	return m.topicsByID[p.id]
+}
+
+// isCurrent reports whether a partition has a known leader that is not in doubt.
+func (m *metadataCache) isCurrent(p topicPartition) bool {
+	m.mu.RLock()
+	defer m.mu.RUnlock()
+	t := m.topicOf(p)
+	if t == nil {
+		return false
+	}
+	l, known := t.leaders[p.partition]
+	return known && l.broker >= 0 && t.learnedAt >= m.doubtedAt[l.broker]
+}
+
+func (m *metadataCache) isControllerCurrent() bool {
+	m.mu.RLock()
+	defer m.mu.RUnlock()
+	return m.controllerLearnedAt >= m.doubtedAt[m.controller]
+}
+
+// doubt records that a broker has failed, or was not responsible for a request.
+func (m *metadataCache) doubt(broker int32) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.doubts++
+	m.doubtedAt[broker] = m.doubts
 }
 
 // learnCoordinators learns from a FindCoordinator response. Before version 4, the response does not
@@ -214,7 +253,7 @@ func (m *metadataCache) learnCoordinators(keyType int8, key string, r *kmsg.Find
 	}
 	learn := func(key string, code int16, broker int32) {
 		if code == 0 && broker >= 0 {
-			byKey[key] = broker
+			byKey[key] = coordinator{broker, m.doubts}
 		} else {
 			delete(byKey, key)
 		}
@@ -229,7 +268,7 @@ func (m *metadataCache) learnCoordinators(keyType int8, key string, r *kmsg.Find
 }
 
 // coordinators returns the coordinators of a type of keys, or nil for the keys of share groups.
-func (m *metadataCache) coordinators(keyType int8) map[string]int32 {
+func (m *metadataCache) coordinators(keyType int8) map[string]coordinator {
 	switch keyType {
 	case groupKey:
 		return m.groups
@@ -239,10 +278,10 @@ func (m *metadataCache) coordinators(keyType int8) map[string]int32 {
 	return nil
 }
 
-// coordinatorOf returns the coordinator of a group or transactional id.
+// coordinatorOf returns the coordinator of a group or transactional id, unless it is in doubt.
 func (m *metadataCache) coordinatorOf(keyType int8, key string) (id int32, known bool) {
 	m.mu.RLock()
 	defer m.mu.RUnlock()
-	id, known = m.coordinators(keyType)[key]
-	return id, known
+	c, known := m.coordinators(keyType)[key]
+	return c.broker, known && c.learnedAt >= m.doubtedAt[c.broker]
 }

@@ -1,19 +1,43 @@
 package proxy
 
 import (
+	"regexp"
+	"strconv"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// librdkafka takes brokers with the same address for one broker, which has the id that it has seen
-// last. It then finds no leader for the partitions of the others. So if all brokers share one
-// address, the proxy shows it a single broker that leads all partitions and coordinates all groups.
+// Before version 2.10, librdkafka takes brokers with the same address for one broker, which has the id that it
+// has seen last. It then finds no leader for the partitions of the others. So if all brokers share one address,
+// the proxy shows it a single broker that leads all partitions and coordinates all groups. That works with every
+// version, but one connection then carries the requests for all brokers.
 
-// isLibrdkafka reports whether a client is librdkafka, or a library in another language that uses
-// it and adds its own name.
-func isLibrdkafka(q *kmsg.ApiVersionsRequest) bool {
-	return strings.Contains(q.ClientSoftwareName+" "+q.ClientSoftwareVersion, "librdkafka")
+var (
+	// Bindings append librdkafka's version to their own, as in 2.8.0-rdkafka-2.8.0 or v2.4.0-librdkafka-v2.3.0.
+	appendedVersion = regexp.MustCompile(`rdkafka-v?(\d{1,4})\.(\d{1,4})\.`)
+	leadingVersion  = regexp.MustCompile(`^v?(\d{1,4})\.(\d{1,4})\.`)
+)
+
+// needsOneBroker reports whether a client is librdkafka, in any binding, and may be older than 2.10. Its default
+// client id reveals it if the application has replaced the software's name, or the request is too old for one.
+func needsOneBroker(q *kmsg.ApiVersionsRequest, clientID string) bool {
+	name, text := strings.ToLower(q.ClientSoftwareName), strings.ToLower(q.ClientSoftwareVersion)
+	var version []string
+	switch appended := appendedVersion.FindAllStringSubmatch(text, -1); {
+	case len(appended) > 0:
+		version = appended[len(appended)-1]
+	case name == "librdkafka", name == "confluent-kafka-go", name == "confluent-kafka-dotnet": // they report librdkafka's
+		version = leadingVersion.FindStringSubmatch(text)
+	case !strings.Contains(name+" "+text, "rdkafka") && !strings.HasPrefix(name, "confluent-kafka") && clientID != "rdkafka":
+		return false
+	}
+	if version == nil {
+		return true
+	}
+	major, _ := strconv.Atoi(version[1]) // the expressions match only digits
+	minor, _ := strconv.Atoi(version[2])
+	return major < 2 || major == 2 && minor < 10
 }
 
 // showOneBroker changes a response for a client that can see only one broker.

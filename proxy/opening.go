@@ -28,9 +28,9 @@ const (
 func (p *Proxy) newCluster(v Cluster) *cluster {
 	c := &cluster{
 		proxy: p, name: v.Name, log: p.cfg.Logger,
-		meters:  &clusterMeters{meters: p.meters, cluster: v.Name},
-		brokers: map[int32]*broker{}, metadata: newMetadataCache(),
-		listed: make(chan struct{}),
+		meters:   &clusterMeters{meters: p.meters, cluster: v.Name},
+		metadata: newMetadataCache(),
+		topology: newTopology(),
 	}
 	c.removed, c.remove = context.WithCancel(p.ctx)
 	if v.Name != "" {
@@ -105,9 +105,8 @@ func (p *Proxy) openCluster(c *cluster) error {
 	c.unserved = nil
 	c.sites = c.openSites(v)
 	c.offerKnown(p.cfg.KnownBrokers)
-	if !v.Single && (v.SNI || v.BasePort >= 0) {
-		p.wg.Go(c.findBrokers)
-	}
+	c.offerRemembered()
+	p.wg.Go(c.refreshBrokers)
 	return nil
 }
 

@@ -147,9 +147,7 @@ func (r *router) planApiVersions(q *kmsg.ApiVersionsRequest) routePlan {
 	if q.Version >= 5 {
 		r.clientBroker = q.NodeID
 	}
-	if isLibrdkafka(q) {
-		r.conn.seesOneBroker.Store(true)
-	}
+	r.conn.seesOneBroker.Store(needsOneBroker(q, r.conn.clientID))
 	removeExpectedBroker(q)
 	p := planFor(r.offeredClientBroker(), q)
 	p.mustDecode = true

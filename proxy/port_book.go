@@ -211,3 +211,15 @@ func (b *portBook) brokers(name string) []int32 {
 	defer b.mu.Unlock()
 	return b.book.Brokers(name)
 }
+
+// brokersWithPorts returns the brokers of a cluster that have a port, perhaps from an earlier run.
+func (b *portBook) brokersWithPorts(name string) (ids []int32) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	for _, g := range b.book.GivenPorts() {
+		if g.Cluster == name {
+			ids = append(ids, g.Broker)
+		}
+	}
+	return ids
+}

@@ -63,7 +63,7 @@ func (d *directForwarder) forwardFilteredProduce(request pendingRequest, size in
 	if max(len(start.TransactionalID), len(start.Topic)) > protocol.MaxString {
 		return false, fmt.Errorf("cannot encode the Produce request: %w", protocol.ErrTooLong)
 	}
-	if err := d.connect(); err != nil {
+	if err := d.verifyBroker(&request); err != nil {
 		return false, err
 	}
 	if !request.noResponse && !d.queue.push(request) {

@@ -33,7 +33,8 @@ type Proxy struct {
 	meters         *meters
 	loopMark       []byte // detects proxy loops, see markRequest
 
-	ports *portBook
+	ports      *portBook
+	brokerBook brokerBook
 
 	watching sync.Once   // for watchLifetimes
 	draining atomic.Bool // Drain was called
@@ -66,7 +67,7 @@ func (l *listener) addr() string { return l.socket.Addr().String() }
 // Start opens the listeners of all clusters. A cluster whose brokers need ports of another cluster
 // is not served, and the log says why. To find out, Start asks clusters that have their own ports
 // for each broker, and waits up to three seconds for them. A single cluster is not asked: its first
-// connection is opened when a client sends a request, or after a second, see findBrokers.
+// connection is opened when a client sends a request, or after a second, see refreshBrokers.
 func Start(cfg Config) (*Proxy, error) {
 	p, err := newProxy(cfg)
 	if err != nil {
@@ -95,6 +96,7 @@ func newProxy(cfg Config) (*Proxy, error) {
 		listeners: map[*listener]struct{}{}, conns: map[*conn]struct{}{}, audit: audit.New(cfg.Logger),
 	}
 	p.ctx, p.cancel = context.WithCancel(context.Background())
+	p.brokerBook.all = cfg.RememberedBrokers
 	p.divideMemory(limits, explicit)
 	p.meters = newMeters(func() float64 {
 		return float64(p.requestMemory.usedBytes() + p.responseMemory.usedBytes())
@@ -244,6 +246,8 @@ func (c *cluster) reconfigure(v *Cluster) {
 		c.endClients()
 	}
 	c.reconfigureSites(old, v)
+	c.needsClients.Store(false) // it may have credentials now
+	signal(c.doubted)
 }
 
 // Addr returns the bootstrap address of the first cluster that is served, or "" if there is none.

@@ -129,6 +129,7 @@ func (rep *reply) awaitCalls() error {
 	// again.
 	for _, call := range rep.calls {
 		r.produceOrder.addAnswered(call.partitions)
+		r.learnFromErrors(call)
 	}
 	if rep.plan.session == nil {
 		return nil
@@ -153,6 +154,8 @@ func (rep *reply) awaitCall(i int) error {
 	if call.err == nil {
 		return nil
 	}
+	r.metadata().doubt(call.brokerID)
+	signal(r.cluster.doubted)
 	call.response = call.errorResponse()
 	if call.response == nil && r.site != nil && !call.namedByClient {
 		call.response = r.site.unavailableResponse(call.request)
@@ -213,6 +216,9 @@ func (rep *reply) makeResponse() (kmsg.Response, error) {
 	}
 	if err != nil {
 		return nil, err
+	}
+	if fetched, ok := resp.(*kmsg.FetchResponse); ok {
+		rep.router.conn.adaptSplitWait(fetched)
 	}
 	if rep.router.conn.seesOneBroker.Load() {
 		rep.router.conn.showOneBroker(resp)

@@ -61,7 +61,7 @@ func (c *conn) handleRequest(size int) error {
 	}
 	request := pendingRequest{
 		key: h.Key, version: h.Version, correlation: h.CorrelationID,
-		received: c.proxy.cfg.Now(), size: 4 + size, brokerID: c.brokerID, chain: chain,
+		received: c.proxy.cfg.Now(), size: 4 + size, brokerID: c.meteredBroker(), chain: chain,
 	}
 	switch support {
 	case unknownApiVersions:

@@ -1,13 +1,18 @@
 package proxy
 
 import (
+	"bytes"
 	"fmt"
+	"reflect"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"weir/protocol"
 )
 
 // The router learns which broker is responsible for what from the responses that it forwards
-// (metadata_cache.go). It asks a broker for what it does not know yet.
+// (metadata_cache.go). It asks a broker for what it does not know yet, or what an error has put in doubt.
 
 const (
 	// The first Metadata version in which a request can forbid that it creates topics.
@@ -24,12 +29,57 @@ const (
 
 func (r *router) metadata() *metadataCache { return r.cluster.metadata }
 
+// learnFromErrors notices that a broker is no longer responsible for a request. The client's own lookup does
+// not correct the cache, if it goes through another proxy. A large response is not examined: when the records
+// of the other partitions end, a small one repeats the error.
+func (r *router) learnFromErrors(call *brokerCall) {
+	if call.brokerID < 0 || call.namedByClient || call.frame == nil || len(call.frame) > freeBytes {
+		return
+	}
+	switch api, _ := protocol.Lookup(call.key); api.Answers {
+	case protocol.PartitionLeader, protocol.GroupCoordinator, protocol.TxnCoordinator, protocol.Controller:
+		// The usual response has none of these codes at any position, and is forwarded without being decoded.
+		if !slices.ContainsFunc(misdirected, func(code protocol.Code) bool { return bytes.Contains(call.frame, []byte{0, byte(code)}) }) {
+			return
+		}
+		resp, _, err := decodeResponse(call.key, call.version, call.frame, call)
+		if err == nil && hasCode(reflect.ValueOf(resp).Elem(), misdirected) {
+			r.metadata().doubt(call.brokerID)
+		}
+	}
+}
+
+// misdirected are the errors of a broker that is not responsible for a request.
+var misdirected = []protocol.Code{protocol.NotLeaderOrFollower, protocol.NotCoordinator, protocol.NotController}
+
+// hasCode reports whether a response has one of the error codes, at any depth.
+func hasCode(v reflect.Value, codes []protocol.Code) bool {
+	switch v.Kind() {
+	case reflect.Slice:
+		for i := 0; i < v.Len() && v.Type().Elem().Kind() == reflect.Struct; i++ {
+			if hasCode(v.Index(i), codes) {
+				return true
+			}
+		}
+	case reflect.Struct:
+		if f := v.FieldByName("ErrorCode"); f.Kind() == reflect.Int16 && slices.Contains(codes, protocol.Code(f.Int())) {
+			return true
+		}
+		for i := range v.NumField() {
+			if f := v.Field(i); f.Kind() == reflect.Slice && hasCode(f, codes) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
 // findLeaders asks for the leaders of the request's partitions that are not known yet.
 func (r *router) findLeaders(req kmsg.Request) error {
 	var names map[string]bool
 	var ids map[[16]byte]bool
 	eachPartition(req, func(p topicPartition) bool {
-		if leader, known := r.metadata().leaderOf(p); known && leader >= 0 {
+		if r.metadata().isCurrent(p) {
 			return true
 		}
 		if names == nil {
@@ -99,7 +149,7 @@ func (r *router) learnBroker(id int32, upstream address) error {
 
 // findController returns the id of the controller, or -1 if it is unknown.
 func (r *router) findController() (int32, error) {
-	if id := r.metadata().controllerID(); r.isOffered(id) {
+	if id := r.metadata().controllerID(); r.isOffered(id) && r.metadata().isControllerCurrent() {
 		return id, nil
 	}
 	if _, err := r.requestMetadata(leastMetadataVersion, nil); err != nil {

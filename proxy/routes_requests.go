@@ -190,7 +190,7 @@ func (t *topicRouter) sendFetch(request pendingRequest, q *kmsg.FetchRequest, fr
 	}
 	parts := t.splitBySite(q, "Topics")
 	for _, part := range parts {
-		leaveSession(part.(*kmsg.FetchRequest))
+		t.conn.leaveSession(part.(*kmsg.FetchRequest))
 	}
 	return t.sendParts(request, parts, frame)
 }

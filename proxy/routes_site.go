@@ -72,8 +72,8 @@ func (c *cluster) openSites(v *Cluster) *sites {
 	for i := range v.Routes {
 		other := &cluster{
 			proxy: c.proxy, name: c.name, meters: c.meters, bootstrap: c.bootstrap,
-			log:     c.log.With("route", 1+i),
-			brokers: map[int32]*broker{}, metadata: newMetadataCache(),
+			log:      c.log.With("route", 1+i),
+			topology: newTopology(), metadata: newMetadataCache(),
 		}
 		other.cfg.Store(v.Routes[i].upstream(v))
 		s.add(other)
@@ -166,10 +166,7 @@ func (s *site) visitRegularly(ctx context.Context, home *cluster) {
 
 // reportFailure makes the next visit due.
 func (s *site) reportFailure() {
-	select {
-	case s.wake <- struct{}{}:
-	default:
-	}
+	signal(s.wake)
 }
 
 // visit asks the cluster for its versions and brokers. It reports whether the cluster supports

@@ -1,27 +1,18 @@
 package proxy
 
 import (
-	"context"
 	"fmt"
 	"net/http"
 	"slices"
-	"sync"
-	"time"
-
-	"weir/internal/handshake"
 
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
 	"weir/internal/httproute"
 )
 
-// reachabilityTTL is how long /readyz reuses a result, so that frequent checks do not each open a
-// connection.
-const reachabilityTTL = time.Second
-
 // Status returns the HTTP handler for monitoring. /metrics serves Prometheus metrics. /healthz
-// answers as long as the process runs. /readyz reports for each cluster whether the proxy can
-// connect to a broker, including TLS and SASL; its status is 503 if no cluster is reachable.
+// answers as long as the process runs. /readyz reports for each cluster whether a broker
+// responds to ApiVersions, after TLS and SASL; its status is 503 if no cluster is reachable.
 // /readyz?cluster=NAME checks a single cluster. After Drain, the status is always 503, unless
 // another process has taken over the sockets: then the address is still served, and each response
 // closes its connection, so that the next check reaches that process.
@@ -62,7 +53,7 @@ func (p *Proxy) readyz(w http.ResponseWriter, r *http.Request) {
 			if i > 0 {
 				name = fmt.Sprintf("%s route %d", c.name, i)
 			}
-			if err := upstream.checkReachable(p.ctx); err != nil {
+			if err := upstream.checkReady(); err != nil {
 				text += fmt.Sprintf("%s: %v\n", name, err)
 			} else {
 				text += name + ": ok\n"
@@ -76,29 +67,19 @@ func (p *Proxy) readyz(w http.ResponseWriter, r *http.Request) {
 	fmt.Fprint(w, text)
 }
 
-// reachability is the result of the latest connection attempt to a cluster.
-type reachability struct {
-	mu        sync.Mutex
-	checkedAt time.Time
-	err       error
-}
-
-// checkReachable connects to a broker in the same way as for a client, and closes the connection.
-func (c *cluster) checkReachable(ctx context.Context) error {
-	latest := &c.reachability
-	latest.mu.Lock()
-	defer latest.mu.Unlock()
-	if c.proxy.cfg.Now().Sub(latest.checkedAt) <= reachabilityTTL {
-		return latest.err
+// checkReady returns nil if a broker has responded. A proxy that is ready must serve the brokers' addresses, so
+// the first check lists them.
+func (c *cluster) checkReady() error {
+	configured := c.config().Upstream
+	err := c.probeAny(configured)
+	if err != nil {
+		others := slices.DeleteFunc(c.bootstrapAddrs(), func(addr string) bool { return slices.Contains(configured, addr) })
+		if len(others) == 0 || c.probeAny(others) != nil {
+			return err
+		}
 	}
-	timeout := c.proxy.cfg.DialTimeout * time.Duration(len(c.config().Upstream))
-	ctx, cancel := handshake.WithTimeout(ctx, timeout)
-	defer cancel()
-	upstream, err := c.dialNow(ctx, -1)
-	if err == nil {
-		upstream.Close()
+	if c.config().hasBrokerPorts() && !c.isListed() && !c.needsClients.Load() && !c.pause.isActive() {
+		c.listedForReady.Do(func() { _ = c.requestBrokers() }) // if it fails, the first client lists them
 	}
-	latest.checkedAt = c.proxy.cfg.Now()
-	latest.err = err
-	return err
+	return nil
 }

@@ -89,7 +89,7 @@ func TestMetersAllocate(t *testing.T) {
 
 // A proxy is ready if a broker of any cluster is reachable.
 func TestReady(t *testing.T) {
-	up := newFake(t).run(t)
+	up := trio(t)[0]
 	p, _ := start(t, Cluster{Name: "up"}, up.addr())
 	if code, text := page(p, "/readyz"); code != 200 || text != "up: ok\n" {
 		t.Error(code, text)

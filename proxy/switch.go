@@ -209,6 +209,12 @@ func (p *pause) end() bool {
 	return true
 }
 
+func (p *pause) isActive() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.over != nil
+}
+
 // await waits for the end of the pause.
 func (p *pause) await(ctx context.Context) error {
 	p.mu.Lock()

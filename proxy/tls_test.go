@@ -124,7 +124,7 @@ func TestSNI(t *testing.T) {
 			t.Errorf("%+v", g)
 		}
 	}
-	for _, name := range []string{"b9.kafka.test", "bx.kafka.test", "b.kafka.test", "x1.kafka.test"} {
+	for _, name := range []string{"bx.kafka.test", "b.kafka.test", "x1.kafka.test"} {
 		if r, err := secure(t, p.Addr(), name, ca.File, none).try(version(kmsg.NewPtrListGroupsRequest(), 4)); err == nil {
 			t.Errorf("%s: %+v", name, r)
 		}

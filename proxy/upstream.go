@@ -26,8 +26,7 @@ type upstreamConn struct {
 	addr       string    // host:port that the broker advertises
 	renewLogin time.Time // when to authenticate again (KIP-368); zero means never
 
-	// guessedAddr is the address if it was not known to be that of the client's broker.
-	guessedAddr string
+	isGuess bool // addr was not known to be that of the client's broker
 
 	versionKnown bool  // authVersion is set
 	authVersion  int16 // of SaslAuthenticate
@@ -43,12 +42,7 @@ func (u *upstreamConn) Close() error {
 	return u.Conn.Close()
 }
 
-// dialAddr connects to an address: through another proxy, with TLS and with SASL, as configured.
-func (c *cluster) dialAddr(ctx context.Context, addr string) (*upstreamConn, error) {
-	return c.dialWith(ctx, c.config(), addr)
-}
-
-// dialWith is dialAddr with another configuration.
+// dialWith connects to an address: through another proxy, with TLS and with SASL, as configured.
 func (c *cluster) dialWith(ctx context.Context, config *Cluster, addr string) (*upstreamConn, error) {
 	ctx, cancel := handshake.WithTimeout(ctx, c.proxy.cfg.DialTimeout)
 	defer cancel()

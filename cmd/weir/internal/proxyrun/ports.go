@@ -22,6 +22,16 @@ func (r *rememberedPorts) remember(all []proxy.BrokerPort) error {
 	return r.save()
 }
 
+// rememberBrokers saves the upstream addresses of all brokers. They are only a fallback, so moveTo leaves them behind.
+func (r *rememberedPorts) rememberBrokers(all []proxy.KnownBroker) error {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.directory == "" {
+		return nil
+	}
+	return file.SaveBrokers(r.directory, all)
+}
+
 func (r *rememberedPorts) save() error {
 	if r.directory == "" {
 		return nil

@@ -84,6 +84,12 @@ func run(o Options, config string, now *file.File, before *predecessor) (err err
 		return err
 	}
 	r.ports.latest = cfg.KnownPorts
+	if now.State != "" {
+		cfg.RememberBrokers = r.ports.rememberBrokers
+	}
+	if cfg.RememberedBrokers, err = file.ReadBrokers(now.State); err != nil {
+		return err
+	}
 	if record != "" {
 		if cfg.Recorder, err = startRecording(record, log); err != nil {
 			return err
