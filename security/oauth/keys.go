@@ -17,12 +17,14 @@ import (
 
 	"github.com/go-jose/go-jose/v4"
 
+	"weir/internal/steady"
 	"weir/internal/weburl"
 )
 
 // Keys has the public keys of a token issuer. It is safe for concurrent use.
 type Keys interface {
-	// Find returns the keys with an id. If the token has no key id, pass "" to get all keys.
+	// Find returns the keys with an id. If the token has no key id, pass "" to get all keys. For an
+	// unknown id, it may wait a few seconds for the issuer's current keys.
 	Find(id string) []jose.JSONWebKey
 	// Close stops the updates of the keys.
 	Close()
@@ -33,6 +35,8 @@ const (
 	maxKeys      = 100
 	keyTimeout   = 20 * time.Second // limit for one request, as in Kafka
 	askAgain     = time.Minute      // pause between requests for an unknown key id, as in Kafka
+	askPause     = time.Second      // pause between requests for different unknown key ids
+	askTimeout   = 5 * time.Second  // how long a token with an unknown key id waits for the keys
 	maxKeyID     = 1000             // bytes of an unknown key id that causes a request, as in Kafka
 	maxAsked     = 1000             // unknown key ids that are remembered
 	minRSABytes  = 256              // minimum size of a modulus, as in jose4j
@@ -137,6 +141,11 @@ func readIntervals(get Setting) (intervals, error) {
 
 // keySet implements Keys. It reads a file again when the file has changed. It reads a URL again
 // from time to time, and when a token has an unknown key id.
+//
+//  1. A token with an unknown key id waits for a request that begins after the id was first seen, so the
+//     first token of a new key is valid. Differs from Kafka, which rejects that token.
+//  2. Anybody can send such tokens. Together they cause at most one request in askPause, and each id
+//     causes at most one in askAgain.
 type keySet struct {
 	file, url string
 	client    *http.Client
@@ -147,10 +156,17 @@ type keySet struct {
 	closing   sync.Once
 
 	mu      sync.Mutex
-	keys    []jose.JSONWebKey    // never changed, only replaced
-	unusual []string             // what is wrong with the current keys; see report
-	info    os.FileInfo          // of the file at the last attempt to read it
-	asked   map[string]time.Time // when unknown key ids caused a request
+	keys    []jose.JSONWebKey // never changed, only replaced
+	unusual []string          // what is wrong with the current keys; see report
+	info    os.FileInfo       // of the file at the last attempt to read it
+	asked   map[string]demand // by unknown key id
+	next    chan struct{}     // closed when the next request has ended; nil if no token waits for it
+}
+
+// demand is the request that an unknown key id has caused.
+type demand struct {
+	at   time.Time
+	done <-chan struct{}
 }
 
 // Close stops the goroutine that requests the keys.
@@ -164,36 +180,66 @@ func (s *keySet) Find(id string) []jose.JSONWebKey {
 	if s.file != "" {
 		s.readChanged()
 	}
+	if found := s.known(id); len(found) > 0 || id == "" || s.file != "" || len(id) > maxKeyID {
+		return found
+	}
+	select {
+	case <-s.ask(id, time.Now()):
+	case <-time.After(askTimeout):
+	case <-s.quit:
+	}
+	return s.known(id)
+}
+
+func (s *keySet) known(id string) (found []jose.JSONWebKey) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if id == "" {
 		return s.keys
 	}
-	var out []jose.JSONWebKey
 	for _, k := range s.keys {
 		if k.KeyID == id {
-			out = append(out, k)
+			found = append(found, k)
 		}
 	}
-	if len(out) == 0 && s.mayAsk(id, time.Now()) {
-		select {
-		case s.wake <- struct{}{}:
-		default:
-		}
-	}
-	return out
+	return found
 }
 
-// mayAsk reports whether an unknown key id may cause a request now. The caller holds s.mu.
-func (s *keySet) mayAsk(id string, now time.Time) bool {
-	if len(id) > maxKeyID || now.Sub(s.asked[id]) < askAgain {
-		return false
+// ask returns a channel that is closed when the request for an unknown key id has ended.
+func (s *keySet) ask(id string, now time.Time) <-chan struct{} {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if earlier := s.asked[id]; now.Sub(earlier.at) < askAgain {
+		return earlier.done
 	}
 	if s.asked == nil || len(s.asked) >= maxAsked {
-		s.asked = map[string]time.Time{}
+		s.asked = map[string]demand{}
 	}
-	s.asked[id] = now
-	return true
+	if s.next == nil {
+		s.next = make(chan struct{})
+	}
+	s.asked[id] = demand{now, s.next}
+	select {
+	case s.wake <- struct{}{}:
+	default:
+	}
+	return s.next
+}
+
+// readForWaiting is read for all tokens that wait now. Later ones wait for the next call.
+func (s *keySet) readForWaiting(ctx context.Context) error {
+	s.mu.Lock()
+	done := s.next
+	s.next = nil
+	select {
+	case <-s.wake:
+	default:
+	}
+	s.mu.Unlock()
+	if done != nil {
+		defer close(done)
+	}
+	return s.read(ctx)
 }
 
 func (s *keySet) readChanged() {
@@ -276,6 +322,7 @@ func (s *keySet) keepFresh(every intervals) {
 		}
 	}()
 	wait, backoff := every.refresh, every.retry
+	var woken time.Time
 	for {
 		timer := time.NewTimer(wait)
 		select {
@@ -285,8 +332,12 @@ func (s *keySet) keepFresh(every intervals) {
 		case <-timer.C:
 		case <-s.wake:
 			timer.Stop()
+			if steady.Sleep(ctx, askPause-min(askPause, time.Since(woken))) != nil {
+				return
+			}
+			woken = time.Now()
 		}
-		if err := s.read(ctx); err != nil {
+		if err := s.readForWaiting(ctx); err != nil {
 			if ctx.Err() == nil {
 				s.log.Warn(notUpdated, "error", err.Error())
 			}

@@ -1,15 +1,19 @@
 package oauth
 
 import (
+	"bytes"
 	"io"
 	"log/slog"
 	"net/http"
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 )
 
@@ -231,4 +235,54 @@ func TestPatientCallerGetsKeysLater(t *testing.T) {
 		}
 		keys.Close()
 	}
+}
+
+// roundTrip is an issuer in virtual time.
+type roundTrip func(*http.Request) (*http.Response, error)
+
+func (f roundTrip) RoundTrip(r *http.Request) (*http.Response, error) { return f(r) }
+
+func TestNewKeyWorksImmediately(t *testing.T) {
+	published := keySetJSON(t, newIssuer(t, "new").public())
+	synctest.Test(t, func(t *testing.T) {
+		var requests atomic.Int32
+		var hangs atomic.Bool
+		s := &keySet{url: "http://127.0.0.1/keys", log: slog.New(slog.DiscardHandler), quit: make(chan struct{}), wake: make(chan struct{}, 1)}
+		s.client = &http.Client{Transport: roundTrip(func(r *http.Request) (*http.Response, error) {
+			if requests.Add(1); hangs.Load() {
+				<-r.Context().Done()
+				return nil, r.Context().Err()
+			}
+			time.Sleep(time.Millisecond) // the latency
+			return &http.Response{StatusCode: http.StatusOK, Body: io.NopCloser(bytes.NewReader(published))}, nil
+		})}
+		s.done.Add(1)
+		go s.keepFresh(intervals{time.Hour, time.Second, time.Second})
+		defer s.Close()
+
+		var clients sync.WaitGroup
+		for range 20 {
+			clients.Go(func() {
+				if len(s.Find("new")) != 1 {
+					t.Error("one of the first tokens of a new key is rejected")
+				}
+			})
+		}
+		clients.Wait()
+		if n := requests.Swap(0); n != 1 {
+			t.Errorf("a new key causes %d requests", n)
+		}
+		for i := range 1000 {
+			clients.Go(func() { s.Find(strconv.Itoa(i)) })
+			time.Sleep(askPause / 100) // ten pauses in total
+		}
+		clients.Wait()
+		if n := requests.Load(); n > 11 {
+			t.Errorf("unknown ids cause %d requests in ten pauses", n)
+		}
+		hangs.Store(true)
+		if len(s.Find("other")) != 0 || len(s.Find("new")) != 1 {
+			t.Error("an issuer that does not respond changes the keys")
+		}
+	})
 }
