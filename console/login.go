@@ -40,6 +40,9 @@ func (s *Console) identify(r *http.Request) (*web.Caller, *session, error) {
 	if secret := s.sessions.secretOf(r); secret != "" {
 		found, first, err := s.sessions.use(secret)
 		if ended = err; ended == nil {
+			if found.isRenewable && first.HasExpired() {
+				return nil, nil, errNotRenewed
+			}
 			caller, err := s.gate.Authenticate(r.Context(), presentedBy(r, first.Credentials))
 			if !web.IsRejection(err) {
 				return caller, found, err
@@ -133,7 +136,7 @@ func (s *Console) logIn(w http.ResponseWriter, r *http.Request) {
 	if !s.isOpen() {
 		entered, err := readCredentials(r)
 		if err == nil {
-			err = s.startSession(w, r, entered, s.formCookie(r))
+			err = s.startSession(w, r, entered, s.formCookie(r), nil)
 		}
 		if err != nil {
 			s.render(w, nil, s.loginPage(r, next, err))
@@ -143,8 +146,9 @@ func (s *Console) logIn(w http.ResponseWriter, r *http.Request) {
 	s.redirect(w, r, next)
 }
 
-// startSession authenticates what a user has entered, and sets the cookie.
-func (s *Console) startSession(w http.ResponseWriter, r *http.Request, entered web.Credentials, cookie *http.Cookie) error {
+// startSession authenticates what a user has entered, and sets the cookie. renew is nil unless the entered
+// token can be refreshed.
+func (s *Console) startSession(w http.ResponseWriter, r *http.Request, entered web.Credentials, cookie *http.Cookie, renew *renewal) error {
 	ctx, cancel := context.WithTimeout(r.Context(), patience)
 	defer cancel()
 	presented := presentedBy(r, entered)
@@ -156,7 +160,11 @@ func (s *Console) startSession(w http.ResponseWriter, r *http.Request, entered w
 		return err
 	}
 	s.sessions.remove(s.sessions.secretOf(r), errEnded)
-	cookie.Value = s.sessions.add(caller)
+	added := s.sessions.add(caller, renew != nil)
+	if renew != nil {
+		go s.keepRenewed(added, caller, renew)
+	}
+	cookie.Value = added.secret
 	http.SetCookie(w, cookie)
 	return nil
 }

@@ -63,7 +63,7 @@ func (s *Console) finishOIDC(w http.ResponseWriter, r *http.Request) {
 	if c, err := r.Cookie(spent.Name); err == nil {
 		ticket = c.Value
 	}
-	token, next, err := s.config.OIDC.Finish(r.Context(), s.callback(), ticket, r.URL.Query())
+	tokens, next, err := s.config.OIDC.Finish(r.Context(), s.callback(), ticket, r.URL.Query())
 	next = local(next)
 	if !errors.Is(err, openid.ErrTicket) { // another tab may still need it
 		http.SetCookie(w, spent)
@@ -73,7 +73,11 @@ func (s *Console) finishOIDC(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	cookie := s.oidcCookie(s.sessions.cookie, cmp.Or(s.public.Path, "/"))
-	if err := s.startSession(w, r, web.Credentials{Token: token}, cookie); err != nil {
+	var renew *renewal
+	if tokens.CanRefresh() {
+		renew = &renewal{tokens, s.config.OIDC.Refresh}
+	}
+	if err := s.startSession(w, r, web.Credentials{Token: tokens.Token}, cookie, renew); err != nil {
 		s.render(w, nil, s.loginPage(r, next, err))
 		return
 	}

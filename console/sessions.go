@@ -25,6 +25,11 @@ var (
 	errDisplaced = &failure{http.StatusUnauthorized, "Your user has too many sessions, and this was the oldest. Log in again."}
 	errExpired   = &failure{http.StatusUnauthorized, "Your credentials have expired. Log in again."}
 	errRevoked   = &failure{http.StatusUnauthorized, "Your credentials are no longer valid. Log in again."}
+
+	errProviderEnded = &failure{http.StatusUnauthorized, "Your session at the identity provider has ended. Log in again."}
+	errNotRenewed    = &failure{http.StatusServiceUnavailable,
+		"Your token has expired, and the console cannot renew it yet. Try again in a minute. The console's log has the reason."}
+	errChanged = &failure{http.StatusUnauthorized, "Your groups or roles have changed. Load the page again."}
 )
 
 // sessions remember the credentials of users who have logged in. A session grants nothing by itself:
@@ -44,9 +49,11 @@ type session struct {
 	ctx          context.Context // its cause is a *failure
 	end          context.CancelCauseFunc
 	idle         *time.Timer
+	isRenewable  bool // it outlives its token: see renewal
 
 	// Guarded by sessions.lock.
-	caller  *web.Caller // at the login; nil after the end
+	caller  *web.Caller   // at the login or the last renewal; nil after the end
+	renewed chan struct{} // closed and replaced when a renewal replaces caller
 	lastUse int64
 }
 
@@ -80,16 +87,20 @@ func (s *sessions) use(secret string) (*session, *web.Caller, error) {
 	return found, found.caller, nil
 }
 
-// add returns the secret that the browser sends from now on.
-func (s *sessions) add(c *web.Caller) string {
+// add returns a new session. The browser sends its secret from now on.
+func (s *sessions) add(c *web.Caller, isRenewable bool) *session {
 	s.lock.Lock()
 	defer s.lock.Unlock()
 	s.makePlace(c.User)
 	s.uses++
-	added := &session{secret: rand.Text(), user: c.User, caller: c, lastUse: s.uses}
+	added := &session{secret: rand.Text(), user: c.User, caller: c, lastUse: s.uses,
+		isRenewable: isRenewable, renewed: make(chan struct{})}
 	added.ctx, added.end = context.WithCancelCause(context.Background())
 	added.idle = time.AfterFunc(idleSession, func() { s.remove(added.secret, errEnded) })
-	watched, stop := s.gate.Watch(added.ctx, c)
+	watched, stop := added.ctx, func() {}
+	if !isRenewable {
+		watched, stop = s.gate.Watch(added.ctx, c)
+	}
 	context.AfterFunc(watched, func() {
 		stop()
 		added.end(whyRejected(c)) // keeps an earlier cause
@@ -98,12 +109,33 @@ func (s *sessions) add(c *web.Caller) string {
 		added.caller = nil
 	})
 	s.all[added.secret] = added
-	return added.secret
+	return added
+}
+
+// renew replaces the credentials of a session, unless it has ended.
+func (s *sessions) renew(x *session, c *web.Caller) {
+	s.lock.Lock()
+	defer s.lock.Unlock()
+	if x.ctx.Err() == nil {
+		close(x.renewed)
+		x.caller, x.renewed = c, make(chan struct{})
+	}
+}
+
+// newestToken returns a session's token, and a channel that is closed when it has a newer one. Both are
+// zero if there will be none. x may be nil.
+func (s *sessions) newestToken(x *session) (token string, renewed <-chan struct{}) {
+	s.lock.Lock()
+	defer s.lock.Unlock()
+	if x == nil || !x.isRenewable || x.caller == nil {
+		return "", nil
+	}
+	return x.caller.Credentials.Token, x.renewed
 }
 
 // whyRejected explains why the gate no longer accepts a caller.
 func whyRejected(c *web.Caller) error {
-	if !c.Expires.IsZero() && !time.Now().Before(c.Expires) {
+	if c.HasExpired() {
 		return errExpired
 	}
 	return errRevoked

@@ -63,6 +63,15 @@ func startSite(t *testing.T) *site {
 		Dial: s.network.Dial, Trace: b.Trace, Traffic: b.Traffic}
 	c.Gate = must(newGate(c))
 	c.Gate.Authenticator = expiring{c.Gate.Authenticator, time.Now().Add(bobsLifetime)}
+	s.serve(c)
+	s.admin = s.logIn("admin")
+	s.admin.post("/users", "name=bob&password=hush")
+	s.admin.post("/create", "name=a&settings=max.message.bytes%3D20000000")
+	s.changeACLs("add")
+	return s
+}
+
+func (s *site) serve(c Config) {
 	s.pages = must(New(c))
 	l := must(s.network.Listen("tcp", "127.0.0.1:0"))
 	s.url = "http://" + l.Addr().String()
@@ -72,12 +81,7 @@ func startSite(t *testing.T) *site {
 		s.pages.ServeHTTP(w, r)
 	})}
 	go func() { _ = server.Serve(l) }()
-	t.Cleanup(func() { server.Close(); s.pages.Close() })
-	s.admin = s.logIn("admin")
-	s.admin.post("/users", "name=bob&password=hush")
-	s.admin.post("/create", "name=a&settings=max.message.bytes%3D20000000")
-	s.changeACLs("add")
-	return s
+	s.Cleanup(func() { server.Close(); s.pages.Close() })
 }
 
 func (s *site) changeACLs(action string) {
@@ -91,10 +95,14 @@ type visitor struct {
 	browser *http.Client
 }
 
-func (s *site) logIn(user string) *visitor {
-	v := &visitor{s, &http.Client{Jar: must(cookiejar.New(nil)),
+func (s *site) newVisitor() *visitor {
+	return &visitor{s, &http.Client{Jar: must(cookiejar.New(nil)),
 		Transport:     &http.Transport{DialContext: s.network.Dial, DisableKeepAlives: true},
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}}
+}
+
+func (s *site) logIn(user string) *visitor {
+	v := s.newVisitor()
 	v.post("/login", "password=hush&user="+user)
 	return v
 }

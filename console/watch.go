@@ -23,23 +23,9 @@ func (s *Console) watch(
 ) (_ context.Context, stop func()) {
 	ctx, end := context.WithCancelCause(r.Context())
 	handling, finish := context.WithCancel(context.Background())
-	session := context.Background()
-	if k.session != nil {
-		session = k.session.ctx
-	}
 	var work sync.WaitGroup
 	work.Go(func() {
-		valid, cancel := s.gate.Watch(session, k.caller)
-		defer cancel()
-		select {
-		case <-ctx.Done():
-		case <-valid.Done():
-			why := context.Cause(valid)
-			if web.IsRejection(why) {
-				why = whyRejected(k.caller)
-			}
-			end(why)
-		}
+		end(s.awaitRevocation(ctx, k))
 		// The handler may extend the deadlines. Setting them fails only without a connection.
 		for control := http.NewResponseController(w); steady.Sleep(handling, lastWords) == nil; {
 			_ = control.SetWriteDeadline(time.Now())
@@ -60,6 +46,52 @@ func (s *Console) watch(
 		}
 	})
 	return ctx, func() { finish(); end(nil); work.Wait() }
+}
+
+// awaitRevocation returns why the sender of a request may not continue, or nil when ctx ends. It follows the
+// renewals of the session's token.
+func (s *Console) awaitRevocation(ctx context.Context, k *cluster) error {
+	session, caller := context.Background(), k.caller
+	if k.session != nil {
+		session = k.session.ctx
+	}
+	valid, cancel := s.gate.Watch(session, caller)
+	defer func() { cancel() }()
+	for {
+		var retry <-chan time.Time
+		token, renewed := s.sessions.newestToken(k.session)
+		if token != "" && token != caller.Credentials.Token {
+			switch next, err := s.withToken(ctx, caller, token); {
+			case err != nil:
+				retry = time.After(web.RecheckInterval)
+			case next.ID != caller.ID: // the response's Kafka clients belong to the old identity
+				return errChanged
+			default:
+				cancel()
+				caller = next
+				valid, cancel = s.gate.Watch(session, caller)
+				// The Kafka clients reconnect with the newest token that the pool has seen.
+				if _, release, err := s.pool.Acquire(caller); err == nil {
+					release()
+				}
+			}
+		}
+		select {
+		case <-renewed:
+		case <-retry:
+		case <-ctx.Done():
+			return nil
+		case <-valid.Done():
+			why := context.Cause(valid)
+			if !web.IsRejection(why) {
+				return why
+			}
+			if renewed != nil && caller.HasExpired() {
+				return errNotRenewed
+			}
+			return whyRejected(caller)
+		}
+	}
 }
 
 // revocation returns why watch has ended a context, or nil.

@@ -114,7 +114,7 @@ func (g *Gate) check(ctx context.Context, key digest, c Credentials) (*Caller, e
 		return nil, err
 	}
 	// Validators tolerate clock skew, but Kafka serves no request after a token's expiry.
-	if found.hasExpired() {
+	if found.HasExpired() {
 		return nil, g.Methods().Reject("the credentials of " + found.Principal + " have expired")
 	}
 	found.Credentials = c
@@ -130,13 +130,14 @@ func (g *Gate) check(ctx context.Context, key digest, c Credentials) (*Caller, e
 	return found, nil
 }
 
-func (c *Caller) hasExpired() bool { return !c.Expires.IsZero() && !time.Now().Before(c.Expires) }
+// HasExpired reports whether the credentials have expired.
+func (c *Caller) HasExpired() bool { return !c.Expires.IsZero() && !time.Now().Before(c.Expires) }
 
 func (g *Gate) find(key digest) *Caller {
 	g.mu.Lock()
 	found := g.valid[key]
 	g.mu.Unlock()
-	if c := found.caller; time.Now().Before(found.until) && !c.hasExpired() && (c.IsStale == nil || !c.IsStale()) {
+	if c := found.caller; time.Now().Before(found.until) && !c.HasExpired() && (c.IsStale == nil || !c.IsStale()) {
 		return c
 	}
 	return nil
@@ -157,7 +158,7 @@ func (g *Gate) Watch(ctx context.Context, c *Caller) (context.Context, context.C
 	ctx, cancel := context.WithCancelCause(ctx)
 	first := time.AfterFunc(RecheckInterval, func() { // most requests end before they need a goroutine
 		for {
-			if c.hasExpired() {
+			if c.HasExpired() {
 				cancel(&Rejection{Public: "the credentials have expired"})
 			} else if _, err := g.Authenticate(ctx, c.Credentials); IsRejection(err) {
 				cancel(err)

@@ -28,6 +28,22 @@ const (
 // ErrTicket is the error for a response that belongs to no login of this browser.
 var ErrTicket = errors.New("the login has expired, or was begun in another tab or at another address: try again")
 
+// ErrEnded is the error for a refresh token that has expired or was revoked.
+var ErrEnded = errors.New("the provider rejected the refresh token, because its session has ended")
+
+// Tokens are what the provider has issued for one login.
+type Tokens struct {
+	Token   string    // for the brokers
+	Expires time.Time // of the access token; zero if the provider does not say
+	refresh string
+}
+
+// String hides the secrets.
+func (Tokens) String() string { return "tokens" }
+
+// CanRefresh reports whether there is a refresh token.
+func (t Tokens) CanRefresh() bool { return t.refresh != "" }
+
 // Provider is a client of an OpenID Connect provider. It is safe for concurrent use.
 type Provider struct {
 	issuer      string
@@ -86,43 +102,89 @@ func (p *Provider) Begin(ctx context.Context, callback, page string) (location, 
 	return client.AuthCodeURL(p.derive("state", ticket), options...), ticket, nil
 }
 
-// Finish returns the token for the brokers. response is the query with which the browser has returned.
-func (p *Provider) Finish(ctx context.Context, callback, ticket string, response url.Values) (token, page string, err error) {
+// Finish returns the tokens of a login. response is the query with which the browser has returned.
+func (p *Provider) Finish(ctx context.Context, callback, ticket string, response url.Values) (tokens Tokens, page string, err error) {
 	fields, _ := url.ParseQuery(ticket) // Begin has written it, if the state matches
 	begun, _ := strconv.ParseInt(fields.Get("at"), 10, 64)
 	switch {
 	case !hmac.Equal([]byte(response.Get("state")), []byte(p.derive("state", ticket))),
 		time.Since(time.Unix(begun, 0)) > TicketLifetime:
-		return "", "", ErrTicket
+		return tokens, "", ErrTicket
 	case response.Has("error"):
 		err = fmt.Errorf("the provider denied the login: %.100s %.300s", response.Get("error"), response.Get("error_description"))
 	default:
-		token, err = p.redeem(ctx, callback, ticket, response.Get("code"))
+		tokens, err = p.redeem(ctx, callback, ticket, response.Get("code"))
 	}
-	return token, fields.Get("page"), err
+	return tokens, fields.Get("page"), err
 }
 
-func (p *Provider) redeem(ctx context.Context, callback, ticket, code string) (string, error) {
+func (p *Provider) redeem(ctx context.Context, callback, ticket, code string) (Tokens, error) {
 	d, client, err := p.discover(ctx, callback)
 	if err != nil {
-		return "", err
+		return Tokens{}, err
 	}
-	tokens, err := client.Exchange(oidc.ClientContext(ctx, p.http), code, oauth2.VerifierOption(p.derive("verifier", ticket)))
-	if e, ok := errors.AsType[*oauth2.RetrieveError](err); ok { // its body may repeat the client's secret
-		return "", fmt.Errorf("the provider issued no token (status %d, error %.100q): try again, or check the "+
-			"console's client ID and secret", e.Response.StatusCode, e.ErrorCode)
+	issued, err := client.Exchange(oidc.ClientContext(ctx, p.http), code, oauth2.VerifierOption(p.derive("verifier", ticket)))
+	if err != nil {
+		return Tokens{}, explainNoToken(err)
+	}
+	id, err := p.verify(ctx, d, issued)
+	if err != nil {
+		return Tokens{}, err
+	}
+	if id.Nonce != p.derive("nonce", ticket) {
+		return Tokens{}, errors.New("the provider's ID token belongs to another login: its nonce differs")
+	}
+	return p.tokensOf(issued), nil
+}
+
+// Refresh replaces t with new tokens. Only ErrEnded is final. A provider may accept each refresh token
+// once, so calls for one login must not overlap, and t has the newest one even after an error.
+func (p *Provider) Refresh(ctx context.Context, t *Tokens) error {
+	d, client, err := p.discover(ctx, "")
+	if err != nil {
+		return err
+	}
+	issued, err := client.TokenSource(oidc.ClientContext(ctx, p.http), &oauth2.Token{RefreshToken: t.refresh}).Token()
+	if e, ok := errors.AsType[*oauth2.RetrieveError](err); ok && e.ErrorCode == "invalid_grant" {
+		return ErrEnded
 	} else if err != nil {
-		return "", fmt.Errorf("cannot get a token from the provider: %w", err)
+		return explainNoToken(err)
 	}
-	raw, _ := tokens.Extra("id_token").(string)
-	id, err := d.Verifier(&oidc.Config{ClientID: client.ClientID}).Verify(ctx, raw)
-	switch {
-	case err != nil:
-		return "", fmt.Errorf("the provider's ID token is missing or invalid: %.300s", err.Error())
-	case id.Nonce != p.derive("nonce", ticket):
-		return "", errors.New("the provider's ID token belongs to another login: its nonce differs")
-	case p.usesIDToken:
-		return raw, nil
+	t.refresh = issued.RefreshToken // the old one, if the response has none
+	if p.usesIDToken {
+		if _, err := p.verify(ctx, d, issued); err != nil {
+			return err
+		}
 	}
-	return tokens.AccessToken, nil
+	*t = p.tokensOf(issued)
+	return nil
+}
+
+func explainNoToken(err error) error {
+	if e, ok := errors.AsType[*oauth2.RetrieveError](err); ok { // its body may repeat the client's secret
+		return fmt.Errorf("the provider issued no token (status %d, error %.100q): try again, or check the "+
+			"console's client ID and secret", e.Response.StatusCode, e.ErrorCode)
+	}
+	return fmt.Errorf("cannot get a token from the provider: %w", err)
+}
+
+func rawIDToken(issued *oauth2.Token) string {
+	raw, _ := issued.Extra("id_token").(string)
+	return raw
+}
+
+func (p *Provider) verify(ctx context.Context, d *discovery, issued *oauth2.Token) (*oidc.IDToken, error) {
+	id, err := d.Verifier(&oidc.Config{ClientID: p.client.ClientID}).Verify(ctx, rawIDToken(issued))
+	if err != nil {
+		return nil, fmt.Errorf("the provider's ID token is missing or invalid: %.300s", err.Error())
+	}
+	return id, nil
+}
+
+func (p *Provider) tokensOf(issued *oauth2.Token) Tokens {
+	t := Tokens{Token: issued.AccessToken, Expires: issued.Expiry, refresh: issued.RefreshToken}
+	if p.usesIDToken {
+		t.Token = rawIDToken(issued)
+	}
+	return t
 }

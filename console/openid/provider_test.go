@@ -4,6 +4,7 @@ import (
 	"crypto/ed25519"
 	"encoding/json"
 	"encoding/pem"
+	"errors"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
@@ -31,6 +32,7 @@ func must[T any](value T, err error) T {
 // startProvider starts a provider whose codes are the queries of their authorization requests.
 func startProvider(t *testing.T, isDown *atomic.Bool) map[string]string {
 	key := ed25519.NewKeyFromSeed(make([]byte, ed25519.SeedSize))
+	var newest atomic.Int32 // only this refresh token is valid
 	server := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		issuer, asked := "https://"+r.Host, must(url.ParseQuery(r.PostFormValue("code")))
 		w.Header().Set("Content-Type", "application/json")
@@ -42,13 +44,18 @@ func startProvider(t *testing.T, isDown *atomic.Bool) map[string]string {
 		case r.URL.Path != "/token":
 			fmt.Fprintf(w, `{"issuer":"%s","authorization_endpoint":"%[1]s/auth","token_endpoint":"%[1]s/token",
 				"jwks_uri":"%[1]s/keys","id_token_signing_alg_values_supported":["EdDSA"]}`, issuer)
+		case r.PostForm.Has("refresh_token") && r.PostFormValue("refresh_token") != fmt.Sprint(newest.Load()):
+			w.WriteHeader(http.StatusBadRequest)
+			fmt.Fprint(w, `{"error":"invalid_grant"}`)
+		case r.PostForm.Has("refresh_token"):
+			fmt.Fprintf(w, `{"access_token":"access %d","refresh_token":"%[1]d"}`, newest.Add(1))
 		case oauth2.S256ChallengeFromVerifier(r.PostFormValue("code_verifier")) != asked.Get("code_challenge"):
 			http.Error(w, "hush", http.StatusBadRequest)
 		default:
 			claims := fmt.Appendf(nil, `{"iss":%q,"aud":%q,"nonce":%q,"sub":"ada","exp":%d}`, issuer,
 				asked.Get("client_id"), asked.Get("nonce"), time.Now().Add(time.Hour).Unix())
 			signer := must(jose.NewSigner(jose.SigningKey{Algorithm: jose.EdDSA, Key: key}, nil))
-			fmt.Fprintf(w, `{"access_token":"access","id_token":%q}`, must(must(signer.Sign(claims)).CompactSerialize()))
+			fmt.Fprintf(w, `{"access_token":"access","refresh_token":"0","id_token":%q}`, must(must(signer.Sign(claims)).CompactSerialize()))
 		}
 	}))
 	t.Cleanup(server.Close)
@@ -90,12 +97,48 @@ func TestLogin(t *testing.T) {
 			query.Set("state", p.derive("state", ticket))
 		}
 		query.Set("code", query.Encode())
-		if got := fmt.Sprintln(p.Finish(t.Context(), "", ticket, query)); !strings.Contains(got, want) || strings.Contains(got, "hush") {
+		tokens, page, err := p.Finish(t.Context(), "", ticket, query)
+		if got := fmt.Sprintln(tokens.Token, page, err); !strings.Contains(got, want) || strings.Contains(got, "hush") {
 			t.Errorf("changed %s: %s", changed, got)
 		}
 	}
 	delete(configs, "ssl.truststore.location")
 	if _, _, err := must(New(get)).Begin(t.Context(), "", "/"); err == nil {
 		t.Error("an unknown CA is trusted")
+	}
+}
+
+func TestRefresh(t *testing.T) {
+	var isDown atomic.Bool
+	configs := startProvider(t, &isDown)
+	p := must(New(func(name string) (string, bool) {
+		value, ok := configs[strings.TrimPrefix(name, prefix)]
+		return value, ok
+	}))
+	location, ticket, _ := p.Begin(t.Context(), "", "/")
+	query := must(url.Parse(location)).Query()
+	query.Set("code", query.Encode())
+	tokens, _, err := p.Finish(t.Context(), "", ticket, query)
+	if err != nil || !tokens.CanRefresh() {
+		t.Fatalf("no refresh token: %v", err)
+	}
+	spent := tokens
+	isDown.Store(true)
+	if err := p.Refresh(t.Context(), &tokens); err == nil || errors.Is(err, ErrEnded) {
+		t.Errorf("an outage gives %v", err)
+	}
+	isDown.Store(false)
+	p.usesIDToken = true
+	if err := p.Refresh(t.Context(), &tokens); err == nil || tokens.Token != "access" {
+		t.Errorf("a response without an ID token gives %q, %v", tokens.Token, err)
+	}
+	p.usesIDToken = false
+	for _, want := range []string{"access 2", "access 3"} {
+		if err := p.Refresh(t.Context(), &tokens); err != nil || tokens.Token != want {
+			t.Errorf("got %q, %v, want %q", tokens.Token, err, want)
+		}
+	}
+	if err := p.Refresh(t.Context(), &spent); !errors.Is(err, ErrEnded) {
+		t.Errorf("a spent refresh token gives %v", err)
 	}
 }
