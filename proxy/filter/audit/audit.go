@@ -6,29 +6,35 @@ import (
 	"sync"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"weir/protocol"
 	"weir/proxy/filter"
 )
 
 // Line is the record of one exchange.
 type Line struct {
-	Time      time.Time `json:"time"`
-	Cluster   string    `json:"cluster,omitempty"`
-	Broker    int32     `json:"broker"` // -1 for the bootstrap address
-	Client    string    `json:"client"`
-	Principal string    `json:"principal,omitempty"`
-	ClientID  string    `json:"client_id"`
-	API       string    `json:"api"`
-	Version   int16     `json:"version"`
-	Bytes     int       `json:"request_bytes"`
-	Answered  int       `json:"response_bytes"`
-	TookMs    float64   `json:"took_ms"`
-	Refused   string    `json:"refused,omitempty"`
+	Time       time.Time `json:"time"`
+	Cluster    string    `json:"cluster,omitempty"`
+	Broker     int32     `json:"broker"` // -1 for the bootstrap address
+	Client     string    `json:"client"`
+	Principal  string    `json:"principal,omitempty"`
+	ClientID   string    `json:"client_id"`
+	API        string    `json:"api"`
+	Version    int16     `json:"version"`
+	Bytes      int       `json:"request_bytes"`
+	Answered   int       `json:"response_bytes"`
+	TookMs     float64   `json:"took_ms"`
+	Refused    string    `json:"refused,omitempty"`
+	Topics     []string  `json:"topics,omitempty"`      // the id of a topic whose name is unknown
+	MoreTopics bool      `json:"more_topics,omitempty"` // the request has more than maxTopics
 }
 
 // Filter writes a Line for each exchange.
 type Filter struct {
-	keys []int16
+	keys    []int16
+	ids     filter.TopicIDs
+	entries sync.Pool // of *entry
 
 	mu    sync.Mutex
 	lines io.Writer
@@ -46,16 +52,29 @@ func (f *Filter) Hooks() (hooks []filter.Hook) {
 	for _, key := range f.keys {
 		hooks = append(hooks, filter.Hook{Key: key, After: f.writeLine})
 	}
+	for _, a := range protocol.APIs {
+		if !f.namesTopics(a.Key) {
+			continue
+		}
+		hook := filter.Hook{Key: a.Key, Request: f.noteTopics}
+		if kmsg.Key(a.Key) == kmsg.Produce {
+			hook.Start = f.noteProducedTopic
+		}
+		hooks = append(hooks, hook)
+	}
 	return hooks
 }
 
 // writeLine writes the Line of a complete exchange.
 func (f *Filter) writeLine(x *filter.Exchange) {
-	l := Line{
+	e := f.entryOf(x)
+	defer f.entries.Put(e)
+	l := &e.line
+	*l = Line{
 		Time: x.Received.UTC(), Cluster: x.Cluster, Broker: x.Broker,
 		Client: x.Client.Remote, Principal: x.Client.Principal, ClientID: x.ClientID,
 		Version: x.Version, Bytes: x.Bytes, Answered: x.Answered,
-		TookMs: float64(x.Took.Microseconds()) / 1000,
+		TookMs: float64(x.Took.Microseconds()) / 1000, Topics: l.Topics, MoreTopics: l.MoreTopics,
 	}
 	if a, ok := protocol.Lookup(x.Key); ok {
 		l.API = a.Name
@@ -63,8 +82,9 @@ func (f *Filter) writeLine(x *filter.Exchange) {
 	if x.Code != protocol.None {
 		l.Refused = x.Code.String()
 	}
-	b, _ := json.Marshal(l) // JSON can hold every value of a Line
+	e.text.Reset()
+	_ = json.NewEncoder(&e.text).Encode(l) // JSON can hold every value of a Line
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	_, _ = f.lines.Write(append(b, '\n')) // the exchange is complete, whether or not this fails
+	_, _ = f.lines.Write(e.text.Bytes()) // the exchange is complete, whether or not this fails
 }

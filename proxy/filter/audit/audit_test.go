@@ -3,9 +3,14 @@ package audit
 import (
 	"bytes"
 	"errors"
+	"io"
+	"strings"
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"weir/internal/testenv"
 	"weir/protocol"
 	"weir/proxy/filter"
 )
@@ -39,5 +44,52 @@ func TestAudit(t *testing.T) {
 	}
 	if _, err := New(&b, []string{"Nope"}); err == nil {
 		t.Error("an unknown API is accepted")
+	}
+}
+
+func TestLinesNameTopics(t *testing.T) {
+	var b bytes.Buffer
+	f, _ := New(&b, nil)
+	chain := filter.NewChain(f)
+	for want, q := range map[string]kmsg.Request{
+		`"topics":["a","b"]}`: &kmsg.DeleteTopicsRequest{TopicNames: []string{"a", "b", "a"}},
+		`"topics":["payroll","AgAAAAAAAAAAAAAAAAAAAA"]}`: &kmsg.DeleteTopicsRequest{
+			Topics: []kmsg.DeleteTopicsRequestTopic{{TopicID: [16]byte{1}}, {TopicID: [16]byte{2}}}},
+		`"topics":["c"]}`: &kmsg.AlterConfigsRequest{Resources: []kmsg.AlterConfigsRequestResource{
+			{ResourceType: kmsg.ConfigResourceTypeBroker, ResourceName: "1"}, {ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: "c"}}},
+		`"took_ms":0}`: &kmsg.DeleteGroupsRequest{Groups: []string{"g"}},
+	} {
+		b.Reset()
+		x := &filter.Exchange{Key: q.Key(), Asker: func(kmsg.Request) (kmsg.Response, error) {
+			return &kmsg.MetadataResponse{Topics: []kmsg.MetadataResponseTopic{{Topic: new("payroll"), TopicID: [16]byte{1}}}}, nil
+		}}
+		chain.Begin(x)
+		if _, err := x.Request(q); err != nil || x.After() != nil || !strings.HasSuffix(b.String(), want+"\n") {
+			t.Errorf("got %s, %v, want %s", b.String(), err, want)
+		}
+	}
+	if chain.Requests(int16(kmsg.Produce)) || chain.Requests(int16(kmsg.Fetch)) {
+		t.Error("the proxy decodes Produce or Fetch by default")
+	}
+}
+
+func TestProduceNamesTopicWithoutRecords(t *testing.T) {
+	var b bytes.Buffer
+	f, _ := New(&b, []string{"Produce"})
+	chain, start, x := filter.NewChain(f), &protocol.ProduceStart{Topics: 1, Topic: []byte("orders")}, new(filter.Exchange)
+	produce := func() {
+		*x = filter.Exchange{}
+		chain.Begin(x)
+		if enough, err := x.Start(start); !enough || err != nil || x.After() != nil {
+			t.Fatalf("the filter needs the whole request: %v", err)
+		}
+	}
+	if produce(); !strings.Contains(b.String(), `"topics":["orders"]`) {
+		t.Error(b.String())
+	}
+	f.lines = io.Discard
+	// Topics add none to those of json.Marshal.
+	if n := testing.AllocsPerRun(100, produce); n > 4 && !testenv.RaceEnabled {
+		t.Errorf("%v allocations", n)
 	}
 }
