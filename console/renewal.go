@@ -43,7 +43,7 @@ func (r *renewal) due(c *web.Caller) time.Time {
 // keepRenewed runs a renewal until the session ends.
 func (s *Console) keepRenewed(x *session, c *web.Caller, r *renewal) {
 	pause := minRenewalPause
-	for due := r.due(c); !due.IsZero(); {
+	for due := r.due(c); !due.IsZero() && x.ctx.Err() == nil; {
 		// Timers stop while the machine is suspended, but tokens age.
 		if steady.Sleep(x.ctx, min(time.Until(due), web.RecheckInterval)) != nil {
 			return
@@ -79,7 +79,7 @@ func (s *Console) keepRenewed(x *session, c *web.Caller, r *renewal) {
 
 func (s *Console) failRenewal(x *session, c *web.Caller, why error, reason string) {
 	s.config.Audit.AuthenticationFailed(audit.Event{Principal: c.Principal, Address: c.Address, Listener: service,
-		Operation: "Reauthenticate", Reason: "OpenID Connect: " + reason})
+		Service: service, Operation: "Reauthenticate", Reason: "OpenID Connect: " + reason})
 	x.end(why)
 }
 

@@ -39,7 +39,6 @@ func (s *tokenSite) token() string {
 
 func (s *tokenSite) refresh(_ context.Context, t *openid.Tokens) error {
 	s.refreshes.Add(1)
-	time.Sleep(time.Second) // the provider's latency
 	if err := s.failure.Load(); err != nil {
 		return *err
 	}

@@ -21,6 +21,7 @@ func (c *conn) auditFailure(err error) {
 	}
 	c.proxy.audit.AuthenticationFailed(audit.Event{
 		Principal: c.login.claimed, Address: c.client.Remote, Listener: c.cluster.name, Reason: err.Error(),
+		Service: "proxy",
 	})
 }
 
@@ -30,6 +31,7 @@ func (c *conn) auditDenial(x *filter.Exchange) {
 	e := audit.Event{
 		Principal: x.Client.Principal, Address: x.Client.Remote,
 		Listener: x.Cluster, Operation: api.Name, Reason: x.Code.String(),
+		Service: "proxy", Request: api.Name,
 	}
 	if x.DeniedTopic != "" {
 		e.Resource = audit.Resource("Topic", x.DeniedTopic)

@@ -29,7 +29,7 @@ func TestAuditTrail(t *testing.T) {
 		p.Close()
 		for _, want := range []string{
 			`principal=User:alice address=127.* result=failed`,
-			`principal=User:bob address=127.* operation=Metadata resource=Topic:payroll result=denied`,
+			`principal=User:bob address=127.* operation=Metadata resource=Topic:payroll result=denied.* request=Metadata service=proxy topic=payroll`,
 		} {
 			if len(regexp.MustCompile(want).FindAllString(log.String(), -1)) != 1 {
 				t.Errorf("want one line with %s:\n%s", want, log.String())

@@ -1,6 +1,7 @@
 package registry
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net/http"
@@ -8,6 +9,7 @@ import (
 
 	"weir/internal/audit"
 	"weir/registry/state"
+	"weir/security/acl"
 )
 
 // unchangedHeader marks the leader's response to a forwarded request that changed nothing.
@@ -15,7 +17,8 @@ const unchangedHeader = "Weir-Unchanged"
 
 // auditEvent returns an event for an operation of the client on a subject.
 func (q *request) auditEvent(operation, subject string) audit.Event {
-	e := audit.Event{Address: q.RemoteAddr, Listener: "registry", Operation: operation}
+	e := audit.Event{Address: q.RemoteAddr, Listener: "registry", Operation: operation,
+		Service: cmp.Or(audit.Via(q.Context()), "registry"), Request: audit.RequestLine(q.Request)}
 	if named, ok := q.user.(interface{ Principal() string }); ok {
 		e.Principal = named.Principal()
 	} else if q.user == nil {
@@ -28,10 +31,19 @@ func (q *request) auditEvent(operation, subject string) audit.Event {
 	return e
 }
 
+// isBrowsing reports whether the console looks up a schema for a page: that of a record, a topic's latest, or a
+// listed subject. The registry's API has no authorized operations, so the console cannot ask first.
+func (q *request) isBrowsing() bool {
+	return audit.Via(q.Context()) == audit.Console && q.Method == http.MethodGet &&
+		(q.subject() == "" || strings.HasSuffix(q.URL.Path, "/versions/latest") || q.may(acl.Describe, q.subject()))
+}
+
 // auditRequest logs a request that was denied, or that tried to change the state.
 func (s *server) auditRequest(q *request, answer any, err error) {
 	if d, ok := errors.AsType[*denial](err); ok {
-		s.Audit.Denied(q.auditEvent(d.op.String(), d.subject))
+		if !q.isBrowsing() {
+			s.Audit.Denied(q.auditEvent(d.op.String(), d.subject))
+		}
 		return
 	}
 	// Each producer registers its schema again when it starts.

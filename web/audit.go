@@ -18,7 +18,8 @@ func Audited(log *audit.Log, e audit.Event, isChange bool, next http.Handler) ht
 		request := audit.Request{Details: []string{e.Detail}}
 		next.ServeHTTP(out, r.WithContext(audit.WithRequest(r.Context(), &request)))
 		e, record := e, log.Change
-		e.Address = r.RemoteAddr
+		e.Address, e.Service, e.Request = r.RemoteAddr, e.Listener, audit.RequestLine(r)
+		e.Topic = topicIn(r.URL.Path)
 		switch {
 		case out.status == http.StatusForbidden:
 			record = log.Denied
@@ -33,6 +34,18 @@ func Audited(log *audit.Log, e audit.Event, isChange bool, next http.Handler) ht
 			record(e)
 		}
 	})
+}
+
+// topicIn returns the topic in a path of the REST proxy, or "".
+func topicIn(path string) string {
+	parts := strings.Split(path, "/")
+	if len(parts) > 4 && parts[1] == "v3" { // /v3/clusters/ID/...
+		parts = parts[3:]
+	}
+	if len(parts) > 2 && parts[1] == "topics" {
+		return parts[2]
+	}
+	return ""
 }
 
 type statusWriter struct {

@@ -26,6 +26,7 @@ var ErrConnectionLimit = errors.New("the broker closed a new connection, probabl
 // Credentials are what a client presents.
 type Credentials struct {
 	Address        string // the client's IP address
+	Service        string // to which the client presents them; set by the Gate
 	User, Password string
 	Token          string
 	// Certificates is a chain, leaf first, whose private key the client has proved to have.

@@ -79,13 +79,14 @@ func (g *Gate) Caller(r *http.Request) (*Caller, error) {
 // Authenticate checks credentials, and logs a rejection. A request without credentials is not logged:
 // it is how browsers and many clients ask for the challenge.
 func (g *Gate) Authenticate(ctx context.Context, c Credentials) (*Caller, error) {
+	c.Service = g.Service
 	key := g.digestOf(c)
 	if found := g.find(key); found != nil {
 		return found, nil
 	}
 	found, err := g.check(ctx, key, c)
 	if r, ok := errors.AsType[*Rejection](err); ok && r.Reason != "" {
-		e := audit.Event{Address: c.Address, Listener: g.Service, Reason: r.Reason}
+		e := audit.Event{Address: c.Address, Listener: g.Service, Service: g.Service, Reason: r.Reason}
 		if c.User != "" {
 			e.Principal = "User:" + c.User
 		}

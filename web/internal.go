@@ -6,6 +6,7 @@ import (
 	"net"
 	"net/http"
 
+	"weir/internal/audit"
 	"weir/internal/socket"
 )
 
@@ -21,8 +22,10 @@ func InternalCaller(r *http.Request) *Caller {
 // immediately.
 func (s *Server) ServeCaller(nc net.Conn, c *Caller) {
 	server := &http.Server{
-		Handler:           openMemory(s.log).Serve(s.pages),
-		ConnContext:       func(ctx context.Context, _ net.Conn) context.Context { return context.WithValue(ctx, callerKey{}, c) },
+		Handler: openMemory(s.log).Serve(s.pages),
+		ConnContext: func(ctx context.Context, _ net.Conn) context.Context {
+			return context.WithValue(audit.WithVia(ctx, c.Credentials.Service), callerKey{}, c)
+		},
 		ReadHeaderTimeout: headerTimeout, ReadTimeout: bodyTimeout,
 		ErrorLog: slog.NewLogLogger(s.log.Handler(), slog.LevelDebug),
 	}

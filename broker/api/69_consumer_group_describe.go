@@ -52,7 +52,7 @@ func (s *Server) describedGroup(
 	}
 	visible := func(topics []kmsg.AssignmentTopicPartition) bool {
 		for i := range topics {
-			if !s.mayTopic(who, acl.Describe, topics[i].Topic) {
+			if !s.mayShowTopic(who, topics[i].Topic) {
 				return false
 			}
 		}

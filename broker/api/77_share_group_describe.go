@@ -53,7 +53,7 @@ func (s *Server) describedShareGroup(
 	if operations {
 		g.AuthorizedOperations = s.authorizedOperations(who, acl.Group, g.GroupID)
 	}
-	hidden := func(topic string) bool { return !s.mayTopic(who, acl.Describe, topic) }
+	hidden := func(topic string) bool { return !s.mayShowTopic(who, topic) }
 	for i := range g.Members {
 		m := &g.Members[i]
 		bad := slices.ContainsFunc(m.SubscribedTopicNames, hidden)

@@ -63,7 +63,7 @@ func (s *Server) describedStreamsGroup(
 			}
 		}
 		for _, name := range names {
-			if s.mayTopic(who, acl.Describe, name) {
+			if s.mayShowTopic(who, name) {
 				continue
 			}
 			refused := kmsg.NewStreamsGroupDescribeResponseGroup()

@@ -35,14 +35,14 @@ func (r auditRule) when(applies func(*Server, *Call) bool) auditRule {
 	return r
 }
 
-// audited returns the row with a handler that also logs its changes, if the key has a rule.
+// audited returns the row with a handler that notes the request for the lines of its denials, and logs
+// its changes if the key has a rule. Handlers check permissions before the connection begins a request
+// with another key, so the latest request is the denied one.
 func audited(row Row, operation string) Row {
-	rule, ok := auditRules[kmsg.Key(row.Key)]
-	if !ok {
-		return row
-	}
+	rule, hasRule := auditRules[kmsg.Key(row.Key)]
 	return Row{row.Key, func(s *Server, c *Call) (Response, error) {
-		if rule.applies != nil && !rule.applies(s, c) || onlyValidates(c.Body) {
+		c.Session.request.Store(&operation)
+		if !hasRule || rule.applies != nil && !rule.applies(s, c) || onlyValidates(c.Body) {
 			return row.Handle(s, c)
 		}
 		x := s.beginChanges(c.Session, operation)
@@ -97,15 +97,22 @@ func (x *changes) await(p *Pending, settle func(Response)) *Pending {
 
 // auditEvent returns an event that names the client.
 func (s *Session) auditEvent(operation string) audit.Event {
-	e := audit.Event{Principal: s.Principal, Address: s.RemoteHost, Listener: s.ListenerName, Operation: operation}
-	if s.RemotePort != "" {
+	e := audit.Event{Principal: s.Principal, Address: s.RemoteHost, Listener: s.ListenerName, Operation: operation,
+		Service: s.Service}
+	if request := s.request.Load(); request != nil {
+		e.Request = *request
+	}
+	if s.RemotePort != "" && s.Service == "" { // a service passes on no port
 		e.Address = net.JoinHostPort(s.RemoteHost, s.RemotePort)
 	}
 	return e
 }
 
 // target is what one line is about: a resource, or a part of it such as a partition.
-type target struct{ kind, name, part string }
+type target struct {
+	kind, name, part string
+	topic            string // of a group's offsets
+}
 
 // maxTargets limits the memory of a request's changes. Further targets get their lines from the
 // response alone, without details.
@@ -196,6 +203,7 @@ func (x *changes) log(t target, c *targetChange, errorCode int16) {
 		e.Result, e.Reason = audit.Failed, code.String()
 	}
 	e.Resource, e.Detail = audit.Resource(t.kind, t.name), joinWords(t.part, c.detail)
+	e.Topic = t.topic
 	x.record(e)
 }
 

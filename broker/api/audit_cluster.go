@@ -13,7 +13,7 @@ import (
 	"weir/internal/scrub"
 )
 
-func clusterTarget(part string) target { return target{"Cluster", ClusterName, part} }
+func clusterTarget(part string) target { return target{kind: "Cluster", name: ClusterName, part: part} }
 
 func nodeTarget(id int32) target { return target{kind: "Node", name: strconv.Itoa(int(id))} }
 

@@ -14,7 +14,7 @@ import (
 func groupTarget(id string) target { return target{kind: "Group", name: id} }
 
 func offsetTarget(group, topic string, partition int32) target {
-	return target{"Group", group, fmt.Sprintf("topic=%.255s partition=%d", topic, partition)}
+	return target{"Group", group, fmt.Sprintf("topic=%.255s partition=%d", topic, partition), topic}
 }
 
 // maxCommitGroups limits the groups in a commitHistory.
@@ -91,9 +91,9 @@ func removesOthers(_ *Server, c *Call) bool {
 func auditLeaveGroup(x *changes, q *kmsg.LeaveGroupRequest) func(*kmsg.LeaveGroupResponse) {
 	at := func(member string, instance *string) target {
 		if instance != nil {
-			return target{"Group", q.Group, "instance=" + *instance}
+			return target{kind: "Group", name: q.Group, part: "instance=" + *instance}
 		}
-		return target{"Group", q.Group, "member=" + member}
+		return target{kind: "Group", name: q.Group, part: "member=" + member}
 	}
 	if q.Version < 3 {
 		x.add(at(q.MemberID, nil), "")
@@ -154,12 +154,12 @@ func auditAlterShareOffsets(x *changes, q *kmsg.AlterShareGroupOffsetsRequest) f
 
 func auditDeleteShareOffsets(x *changes, q *kmsg.DeleteShareGroupOffsetsRequest) func(*kmsg.DeleteShareGroupOffsetsResponse) {
 	for _, t := range q.Topics {
-		x.add(target{"Group", q.GroupID, "topic=" + t.Topic}, "")
+		x.add(target{"Group", q.GroupID, "topic=" + t.Topic, t.Topic}, "")
 	}
 	return func(r *kmsg.DeleteShareGroupOffsetsResponse) {
 		x.code = r.ErrorCode
 		for _, t := range r.Topics {
-			x.settle(target{"Group", q.GroupID, "topic=" + t.Topic}, cmp.Or(t.ErrorCode, r.ErrorCode))
+			x.settle(target{"Group", q.GroupID, "topic=" + t.Topic, t.Topic}, cmp.Or(t.ErrorCode, r.ErrorCode))
 		}
 	}
 }

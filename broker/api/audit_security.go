@@ -12,8 +12,8 @@ import (
 )
 
 func aclTarget(a kmsg.CreateACLsRequestCreation) target {
-	return target{resourceKind(acl.Resource(a.ResourceType)), a.ResourceName,
-		fmt.Sprintf("%s %s pattern=%s host=%.64s principal=%s", acl.Permission(a.PermissionType),
+	return target{kind: resourceKind(acl.Resource(a.ResourceType)), name: a.ResourceName,
+		part: fmt.Sprintf("%s %s pattern=%s host=%.64s principal=%s", acl.Permission(a.PermissionType),
 			acl.Operation(a.Operation), acl.Pattern(a.ResourcePatternType), a.Host, a.Principal)}
 }
 
@@ -92,7 +92,7 @@ func (s *Server) tokenTarget(secret []byte) target {
 	key := s.Config.String("delegation.token.secret.key")
 	for t := range s.Image().DelegationTokens() {
 		if hmac.Equal(secret, controller.TokenHMAC(key, t.ID)) {
-			return target{"DelegationToken", t.ID, "owner=" + t.Owner}
+			return target{kind: "DelegationToken", name: t.ID, part: "owner=" + t.Owner}
 		}
 	}
 	return target{kind: "DelegationToken", name: "<unknown>"}

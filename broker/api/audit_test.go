@@ -193,3 +193,29 @@ func TestRoutineRequestsCostNoAudit(t *testing.T) {
 	w.respondWith(assigned, committed)
 	lines.expect(t, "Op Group:g topic=t partition=0 ok")
 }
+
+func TestAuditNamesRequestServiceAndTopic(t *testing.T) {
+	w := newWorld(t)
+	var lines strings.Builder
+	w.s.Audit = audit.New(slog.New(slog.NewTextHandler(&lines, nil)))
+	defer w.s.Audit.Close()
+	w.who.Service, w.who.RemoteHost, w.who.RemotePort = "console", "10.0.0.7", "0"
+	w.topic("hidden", []int32{1})
+	w.auth.deny(acl.Delete, acl.Cluster, ClusterName)
+	w.auth.deny(acl.Describe, acl.Topic, "hidden")
+	w.send(5, &kmsg.DeleteTopicsRequest{TopicNames: []string{"hidden"}})
+	committed := new(kmsg.OffsetCommitResponse)
+	fill(reflect.ValueOf(committed).Elem(), 0)
+	w.respondWith(&kmsg.OffsetCommitRequest{Group: "g", Generation: -1}, committed)
+	for _, want := range []string{
+		"operation=DESCRIBE resource=Topic:hidden result=denied request=DeleteTopics service=console topic=hidden\n",
+		"result=ok request=Op service=console topic=t\n", " address=10.0.0.7 ",
+	} {
+		if !strings.Contains(lines.String(), want) {
+			t.Errorf("no line has %q:\n%s", want, lines.String())
+		}
+	}
+	if lines.Reset(); w.s.mayShowTopic(w.who, "hidden") || lines.Len() > 0 {
+		t.Errorf("the console's description of a group shows a hidden topic, or logs %q", lines.String())
+	}
+}

@@ -17,7 +17,7 @@ import (
 func topicTarget(name string) target { return target{kind: "Topic", name: name} }
 
 func partitionTarget(topic string, partition int32) target {
-	return target{"Topic", topic, "partition=" + strconv.Itoa(int(partition))}
+	return target{kind: "Topic", name: topic, part: "partition=" + strconv.Itoa(int(partition))}
 }
 
 // auditedTopic returns the name of a topic that a message gives by name or by id.
@@ -62,10 +62,11 @@ func auditCreateTopics(x *changes, q *kmsg.CreateTopicsRequest) func(*kmsg.Creat
 // submitAutoCreation creates topics as a side effect of a request. who and quota are nil for topics
 // that the broker itself needs.
 func (s *Server) submitAutoCreation(
-	who *Session, quota *controller.Client, q *kmsg.CreateTopicsRequest,
+	cause kmsg.Key, who *Session, quota *controller.Client, q *kmsg.CreateTopicsRequest,
 ) (*kmsg.CreateTopicsResponse, error) {
 	resp, err := submit[*kmsg.CreateTopicsResponse](s.Controller, s.forwardTimeout(), addClient(quota, q))
 	if x := s.beginChanges(who, "AutoCreateTopics"); x != nil {
+		x.event.Request = cause.Name() // the creation can outlast it
 		if settle := auditCreateTopics(x, q); err == nil {
 			settle(resp)
 		}
@@ -199,7 +200,7 @@ func isNotFromCoordinator(s *Server, c *Call) bool {
 
 func auditTxnMarkers(x *changes, q *kmsg.WriteTxnMarkersRequest) func(*kmsg.WriteTxnMarkersResponse) {
 	at := func(topic string, partition int32, producer int64) target {
-		return target{"Topic", topic, fmt.Sprintf("partition=%d producer=%d", partition, producer)}
+		return target{kind: "Topic", name: topic, part: fmt.Sprintf("partition=%d producer=%d", partition, producer)}
 	}
 	for _, m := range q.Markers {
 		for _, t := range m.Topics {

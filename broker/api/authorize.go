@@ -80,3 +80,13 @@ func (s *Server) mayTopic(who *Session, op acl.Operation, topic string) bool {
 func (s *Server) mayCluster(who *Session, op acl.Operation) bool {
 	return s.may(who, op, acl.Cluster, ClusterName)
 }
+
+// mayShowTopic reports whether the description of a group may reveal one of its topics. The console
+// describes each group that it lists, and cannot ask about topics that it does not know, so its denials
+// are not logged.
+func (s *Server) mayShowTopic(who *Session, topic string) bool {
+	if who.Service == audit.Console {
+		return s.allows(who, acl.Describe, acl.Topic, topic)
+	}
+	return s.mayTopic(who, acl.Describe, topic)
+}

@@ -82,7 +82,7 @@ func (k *creations) submit(s *Server, names []string, who *Session, client *cont
 	for _, name := range names {
 		req.Topics = append(req.Topics, s.defaultTopic(name))
 	}
-	resp, err := s.submitAutoCreation(who, client, req)
+	resp, err := s.submitAutoCreation(kmsg.Metadata, who, client, req)
 	if err != nil {
 		s.Log.Warn("topics could not be created automatically", "topics", strings.Join(names, ","),
 			"error", s.submitErrorCode(err).String())

@@ -171,7 +171,8 @@ type Session struct {
 	OnController     bool // the listener is one of controller.listener.names
 	SoftwareName     string
 	SoftwareVersion  string
-	Login            Login // nil if the listener has no SASL
+	Service          string // the HTTP service that has opened the connection for its caller, or ""
+	Login            Login  // nil if the listener has no SASL
 	// Peer tells whether the client has closed the connection, which the server notices only after
 	// the pending responses. It is nil if the system cannot tell.
 	Peer interface{ HasClosed() bool }
@@ -183,7 +184,8 @@ type Session struct {
 	// when the connection last waited for newer metadata without success, by steady.Ms; atomic
 	// because waiting Produce requests run concurrently
 	waitedInVain atomic.Int64
-	deliveredMs  atomic.Int64 // when it last got records, by steady.Ms, plus one; 0 if never
+	deliveredMs  atomic.Int64           // when it last got records, by steady.Ms, plus one; 0 if never
+	request      atomic.Pointer[string] // the name of the latest request, for the audit trail
 	commits      commitHistory
 	olderTurns   olderTurns
 	follower     followerState

@@ -132,7 +132,7 @@ func (k *streamsTopics) submit(
 	req.Version = 7
 	req.Topics = topics
 	req.TimeoutMillis = int32(s.forwardTimeout() / time.Millisecond)
-	resp, err := s.submitAutoCreation(who, quota, req)
+	resp, err := s.submitAutoCreation(kmsg.StreamsGroupHeartbeat, who, quota, req)
 	failed := map[string]string{}
 	if err != nil {
 		for _, topic := range topics {

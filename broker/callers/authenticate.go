@@ -163,7 +163,7 @@ var errNoCertificate = errors.New("the client presented no certificate, but ssl.
 
 // check applies the rule of one listener. l is nil for PLAINTEXT.
 func (a *Authenticator) check(ctx context.Context, l *login.Listener, r rule, c web.Credentials) (p proof, err error) {
-	p = proof{Caller: login.Caller{Listener: r.Name, Principal: web.Anonymous, Address: c.Address}, isRepeatable: true}
+	p = proof{Caller: login.Caller{Listener: r.Name, Principal: web.Anonymous, Address: c.Address, Via: c.Service}, isRepeatable: true}
 	if r.NeedsCertificate || !r.hasSASL() && len(c.Certificates) > 0 {
 		if len(c.Certificates) == 0 {
 			return p, errNoCertificate
@@ -259,5 +259,6 @@ func (w waived) Authenticate(ctx context.Context, c web.Credentials) (*web.Calle
 		return who, err
 	}
 	r := slices.MinFunc(w.Policy().all, func(a, b rule) int { return a.factors - b.factors })
-	return w.newCaller(proof{Caller: login.Caller{Listener: r.Name, Principal: web.Anonymous, Address: c.Address}, isRepeatable: r.Anonymous}), nil
+	anonymous := login.Caller{Listener: r.Name, Principal: web.Anonymous, Address: c.Address, Via: c.Service}
+	return w.newCaller(proof{Caller: anonymous, isRepeatable: r.Anonymous}), nil
 }

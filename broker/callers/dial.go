@@ -112,7 +112,11 @@ func (a *Authenticator) Provide(url func() string, serve func(net.Conn, *web.Cal
 		if wanted != url() {
 			return nil
 		}
-		return func(nc net.Conn, who login.Caller) { serve(nc, a.newCaller(proof{Caller: who})) }
+		return func(nc net.Conn, who login.Caller) {
+			c := a.newCaller(proof{Caller: who})
+			c.Credentials.Service = who.Via
+			serve(nc, c)
+		}
 	})
 }
 
@@ -131,7 +135,7 @@ func (a *Authenticator) DialService(ctx context.Context, url string, who *web.Ca
 	}
 	for _, b := range others {
 		attempt, cancel := handshake.WithTimeout(ctx, dialTimeout/2)
-		nc, err := relay(attempt, n, b, login.Caller{Principal: who.Principal, Address: who.Address, Service: url})
+		nc, err := relay(attempt, n, b, login.Caller{Principal: who.Principal, Address: who.Address, Service: url, Via: who.Credentials.Service})
 		cancel()
 		if err == nil {
 			a.lastProvider.Store(b.ID)

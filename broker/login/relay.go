@@ -30,6 +30,8 @@ type Caller struct {
 	Address   string `json:"address"`
 	// Service is the URL of the HTTP service that the connection is for, or "" for Kafka's protocol.
 	Service string `json:"service,omitempty"`
+	// Via names the HTTP service that has authenticated the caller, for the audit trail.
+	Via string `json:"via,omitempty"`
 }
 
 // OpenRelay makes a connection from Brokers the caller's.

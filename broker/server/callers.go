@@ -21,7 +21,7 @@ func (s *Server) SetServices(find Services) { s.services.Store(&find) }
 // callerConn is a connection whose client was authenticated elsewhere.
 type callerConn struct {
 	net.Conn
-	principal string
+	principal, service string
 }
 
 // DialCaller returns an in-memory connection that the server treats like the caller's connection to its
@@ -48,7 +48,7 @@ func (s *Server) serverFor(who login.Caller) (func(net.Conn, login.Caller), erro
 	for _, l := range s.listeners {
 		if l.Endpoint.Name == who.Listener && !l.Endpoint.Controller {
 			return func(nc net.Conn, who login.Caller) {
-				s.admitCaller(&callerConn{socket.From(nc, who.Address), who.Principal}, l)
+				s.admitCaller(&callerConn{socket.From(nc, who.Address), who.Principal, who.Via}, l)
 			}, nil
 		}
 	}

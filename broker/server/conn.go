@@ -84,7 +84,7 @@ func newConn(s *Server, nc net.Conn, l *Listener) *conn {
 	}
 	c.markUsed()
 	if caller, ok := nc.(*callerConn); ok {
-		c.session.Principal = caller.principal
+		c.session.Principal, c.session.Service = caller.principal, caller.service
 	} else if c.security = s.logins.Listener(l.Endpoint.Name); c.security != nil {
 		c.setUpSecurity()
 	}

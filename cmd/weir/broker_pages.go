@@ -97,7 +97,7 @@ func (b *running) control(w http.ResponseWriter, r *http.Request) {
 	}
 	operation, ok := now.Control().OperationOf(r)
 	if !ok {
-		b.entry.audit.AuthenticationFailed(audit.Event{Address: r.RemoteAddr, Listener: "control", Reason: "wrong control_url"})
+		b.entry.audit.AuthenticationFailed(audit.Event{Address: r.RemoteAddr, Listener: "control", Service: "control", Reason: "wrong control_url"})
 	}
 	web.Audited(b.entry.audit, testEvent(operation), control.IsAdministrative(operation), now.Control()).ServeHTTP(w, r)
 }
@@ -124,7 +124,7 @@ func (e *entry) protectMetrics(metrics http.Handler) http.Handler {
 			http.Error(w, err.Error(), http.StatusServiceUnavailable)
 		case !who.May(acl.Describe, acl.Cluster, api.ClusterName):
 			e.audit.Denied(audit.Event{Principal: who.Principal, Address: who.Address, Listener: gate.Service,
-				Operation: "Describe", Resource: "Cluster:" + api.ClusterName})
+				Operation: "Describe", Resource: "Cluster:" + api.ClusterName, Service: gate.Service, Request: audit.RequestLine(r)})
 			http.Error(w, who.Principal+" lacks Describe on the cluster", http.StatusForbidden)
 		default:
 			metrics.ServeHTTP(w, r)

@@ -32,6 +32,9 @@ type Event struct {
 	Detail    string // what the operation does to the resource
 	Result    string // of a change; empty means OK
 	Reason    string // why the result is not OK
+	Request   string // what the client sent, such as DeleteTopics or "DELETE /subjects/a", whatever permission it lacked
+	Service   string // through which the client came, such as "console"; empty for a broker's Kafka client
+	Topic     string // if it is not the Resource
 }
 
 // MaxField limits the bytes of a field.
@@ -53,7 +56,7 @@ func IsDenial(code protocol.Code) bool {
 // mapped returns the event with f applied to each field.
 func (e Event) mapped(f func(string) string) Event {
 	return Event{f(e.Principal), f(e.Address), f(e.Listener), f(e.Operation), f(e.Resource),
-		f(e.Detail), f(e.Result), f(e.Reason)}
+		f(e.Detail), f(e.Result), f(e.Reason), f(e.Request), f(e.Service), f(e.Topic)}
 }
 
 func truncate(s string) string {
@@ -67,7 +70,7 @@ func truncate(s string) string {
 // Log is an audit trail. It is safe for concurrent use. A nil Log discards all events.
 type Log struct {
 	// These have separate limits, so that clients without credentials cannot displace denials.
-	changes, denials, failures summarizer
+	changes, grants, denials, failures summarizer
 }
 
 // New returns a Log that writes to a logger, or nil if the logger is nil.
@@ -78,6 +81,7 @@ func New(to *slog.Logger) *Log {
 	h := to.Handler()
 	return &Log{
 		changes:  summarizer{output: output{h, slog.LevelInfo, "administrative change"}},
+		grants:   summarizer{output: output{h, slog.LevelInfo, "access granted"}},
 		denials:  summarizer{output: output{h, slog.LevelInfo, "access denied"}},
 		failures: summarizer{output: output{h, slog.LevelWarn, "authentication failed"}},
 	}
@@ -107,6 +111,15 @@ func (l *Log) BeginChange() func(Event) {
 	}
 }
 
+// Granted logs access that changes nothing but must be traceable, such as a login. Repetitions are summarized.
+func (l *Log) Granted(e Event) {
+	if l != nil && l.grants.enabled() {
+		e.Result = OK
+		e = e.mapped(truncate)
+		l.grants.add(e, e.Principal)
+	}
+}
+
 // Denied logs that a principal lacks a permission. Repetitions are summarized.
 func (l *Log) Denied(e Event) {
 	if l != nil && l.denials.enabled() {
@@ -128,6 +141,7 @@ func (l *Log) AuthenticationFailed(e Event) {
 func (l *Log) Close() {
 	if l != nil {
 		l.changes.close()
+		l.grants.close()
 		l.denials.close()
 		l.failures.close()
 	}
@@ -146,10 +160,14 @@ func (o *output) enabled() bool { return o.to.Enabled(context.Background(), o.le
 // write writes a line. A count above 0 makes it a summary.
 func (o *output) write(e Event, count int) {
 	r := slog.NewRecord(time.Now(), o.level, o.message, 0)
+	if topic, ok := strings.CutPrefix(e.Resource, "Topic:"); ok {
+		e.Topic = topic
+	}
 	for _, field := range [...][2]string{
 		{"logger", LoggerName}, {"principal", e.Principal}, {"address", e.Address},
 		{"listener", e.Listener}, {"operation", e.Operation}, {"resource", e.Resource},
 		{"detail", e.Detail}, {"result", e.Result}, {"reason", e.Reason},
+		{"request", e.Request}, {"service", e.Service}, {"topic", e.Topic},
 	} {
 		if field[1] != "" {
 			r.AddAttrs(slog.String(field[0], field[1]))
