@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/broker/status"
+	"weir/internal/permits"
 )
 
 // ClusterState is the nodes of a cluster with their health, as weir cluster status shows them.
@@ -174,6 +175,9 @@ func (s *ClusterState) Settled(p kadm.PartitionDetail) kadm.PartitionDetail {
 // LogDirs is like DescribeAllLogDirs of kadm, but does not wait for brokers that do not respond or
 // whose disk is hung. They are missing in the result.
 func (s *ClusterState) LogDirs(ctx context.Context, topics kadm.TopicsSet) (kadm.DescribedAllLogDirs, error) {
+	if permits.LacksOnCluster(ctx, kmsg.ACLOperationDescribe) {
+		return nil, kerr.ClusterAuthorizationFailed
+	}
 	admin := kadm.NewClient(s.c.Client)
 	isStuck := func(m status.Member) bool {
 		return m.Hung || m.Responds != nil && !*m.Responds && m.Broker != status.Fenced

@@ -12,6 +12,7 @@ import (
 
 	"weir/internal/java"
 	"weir/internal/offline"
+	"weir/internal/permits"
 	"weir/protocol"
 )
 
@@ -74,6 +75,9 @@ const offsetsTopic = "__consumer_offsets"
 // of all its partitions. No broker lists the groups of the former. If the topic cannot be described,
 // there are no groups yet, or the user may not see it.
 func (c *Client) OfflineCoordinators(ctx context.Context) (offline []int32, partitions int) {
+	if permits.LacksOnTopic(ctx, kmsg.ACLOperationDescribe, offsetsTopic) {
+		return nil, 0
+	}
 	topics, err := kadm.NewClient(c.Client).ListTopicsWithInternal(ctx, offsetsTopic)
 	if err != nil {
 		return nil, 0

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/broker/status"
+	"weir/internal/permits"
 	"weir/protocol"
 )
 
@@ -74,7 +75,14 @@ func (c *Client) deniedTopics(ctx context.Context, topics map[string]bool) (deni
 	}
 	req := kmsg.NewPtrMetadataRequest()
 	for name := range topics {
-		req.Topics = append(req.Topics, kmsg.MetadataRequestTopic{Topic: &name})
+		if permits.LacksOnTopic(ctx, kmsg.ACLOperationDescribe, name) {
+			denied = append(denied, name)
+		} else {
+			req.Topics = append(req.Topics, kmsg.MetadataRequestTopic{Topic: &name})
+		}
+	}
+	if len(req.Topics) == 0 {
+		return denied, nil
 	}
 	resp, err := req.RequestWith(ctx, c.Client)
 	if err != nil {

@@ -5,8 +5,10 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/permits"
 	"weir/protocol"
 )
 
@@ -15,6 +17,9 @@ type Reassignment struct{ Replicas, Adding, Removing []int32 }
 
 // ListReassignments returns all partitions whose replicas are being changed.
 func (c *Client) ListReassignments(ctx context.Context) (map[TopicPartition]Reassignment, error) {
+	if permits.LacksOnCluster(ctx, kmsg.ACLOperationDescribe) {
+		return nil, Failure(kerr.ClusterAuthorizationFailed.Code, nil)
+	}
 	req := kmsg.NewPtrListPartitionReassignmentsRequest()
 	req.TimeoutMillis = 30000
 	answer, err := c.Manage(ctx, "listPartitionReassignments", req)

@@ -9,6 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"weir/internal/permits"
 )
 
 // TopicLag says how far the groups that have committed offsets of a topic have read it.
@@ -37,8 +39,10 @@ func (c *Client) ReadGroupOffsets(ctx context.Context) (*GroupOffsets, error) {
 	if err != nil {
 		return nil, err
 	}
+	listed := len(groups)
+	groups = slices.DeleteFunc(groups, func(g Group) bool { return permits.LacksOnGroup(ctx, kmsg.ACLOperationDescribe, g.ID) })
 	offsets := &GroupOffsets{shared: map[string]map[TopicPartition]*ShareOffset{},
-		members: c.memberships(ctx, groups)}
+		members: c.memberships(ctx, groups), Failed: listed - len(groups)}
 	fetch := kmsg.NewPtrOffsetFetchRequest()
 	var reading sync.WaitGroup
 	var mu sync.Mutex

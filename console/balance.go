@@ -7,6 +7,7 @@ import (
 	"strconv"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/client"
 )
@@ -111,12 +112,13 @@ type heldPartition struct {
 }
 
 type heldPage struct {
-	ID       int32
-	Share    share
-	Rows     []heldPartition
-	Headings []heading
-	Hidden   int
-	Partial  bool // the user may not see all topics
+	HideRemoval bool
+	ID          int32
+	Share       share
+	Rows        []heldPartition
+	Headings    []heading
+	Hidden      int
+	Partial     bool // the user may not see all topics
 }
 
 var heldColumns = []column[heldPartition]{
@@ -138,7 +140,7 @@ func showHeld(k *cluster, r *http.Request) (*page, error) {
 	}
 	state := k.ReadClusterState(r.Context(), &metadata)
 	_, sizes := readDisks(r.Context(), state)
-	p := &heldPage{ID: int32(id), Partial: state.CompleteView(r.Context())}
+	p := &heldPage{ID: int32(id), Partial: state.CompleteView(r.Context()), HideRemoval: !k.linksCluster(kmsg.ACLOperationDescribe)}
 	for _, t := range metadata.Topics.Sorted() {
 		for _, detail := range t.Partitions.Sorted() {
 			if !slices.Contains(detail.Replicas, p.ID) {

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/broker/status"
 	"weir/client"
@@ -62,6 +63,7 @@ func (m move) Field() string { return m.Topic + "/" + strconv.Itoa(int(m.Partiti
 
 type brokersPage struct {
 	form
+	HideConfigs     bool
 	Controller      int32 // -1 if it is unknown
 	State           *client.ClusterState
 	Rows            []brokerRow
@@ -124,6 +126,7 @@ func showBrokers(k *cluster, r *http.Request, f form) (*page, error) {
 	p.TroubleHeadings = sortRows(r, "troubled", p.Troubled, troubledColumns)
 	p.Troubled, p.TroubledHidden = firstRows(p.Troubled)
 	p.Moves, p.MovesHidden = firstRows(listMoves(state.Moves(), metadata, sizes))
+	p.HideConfigs = !k.linksCluster(kmsg.ACLOperationDescribeConfigs)
 	p.CopyLimit = k.findCopyLimit(r.Context(), p.Rows)
 	return &page{Template: "brokers", Title: "Brokers", Section: "brokers", Data: p}, nil
 }

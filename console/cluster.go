@@ -5,6 +5,7 @@ import (
 	"io"
 	"maps"
 	"net/http"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -15,6 +16,7 @@ import (
 	"weir/client"
 	"weir/internal/findings"
 	"weir/internal/httpmemory"
+	"weir/internal/permits"
 	"weir/registry/records"
 	"weir/web"
 )
@@ -24,6 +26,8 @@ type cluster struct {
 	*clients
 	caller  *web.Caller
 	session *session // nil if the request has its own credentials, or needs none
+	request string   // for the audit log
+	lacks   permits.Lacks
 }
 
 // clients are the connections and caches that callers with the same ID share.
@@ -37,6 +41,7 @@ type clients struct {
 	drains  drainMeters
 
 	findings findingsCache
+	lastMenu atomic.Pointer[menu]
 }
 
 // connection sends requests to the brokers, and finds topics and offsets.

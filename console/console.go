@@ -311,6 +311,7 @@ func (s *Console) page(pattern string, show func(*cluster, *http.Request) (*page
 	var expected httpmemory.Expected
 	s.serve(pattern, func(k *cluster, w http.ResponseWriter, r *http.Request) {
 		defer expected.Learn(r.Context())
+		r = k.askFirst(r)
 		draw := func() answer {
 			err := expected.Reserve(r.Context())
 			var p *page
@@ -360,6 +361,7 @@ func failed(err error) *page {
 // layout is what the frame around a page shows.
 type layout struct {
 	*page
+	menu
 	ReadOnly bool
 	Schemas  bool   // the console knows a schema registry
 	Server   string // "" if the page belongs to no cluster
@@ -386,6 +388,7 @@ func (s *Console) draw(k *cluster, p *page) answer {
 	}
 	if k != nil {
 		frame.LogOut = k.session != nil
+		frame.menu = k.menuFor(p)
 		if k.caller.Principal == web.Anonymous {
 			frame.LogIn = !s.isOpen()
 		} else {

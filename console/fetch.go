@@ -5,10 +5,13 @@ import (
 	"errors"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/client"
 	"weir/internal/httpmemory"
+	"weir/internal/permits"
 	"weir/protocol/record"
 	"weir/registry/records"
 )
@@ -32,6 +35,9 @@ func newRecordReader(c connection, codec records.Codec) *recordReader {
 func (c *recordReader) fetch(
 	ctx context.Context, t kadm.TopicDetail, partition int32, wanted span, most int,
 ) (records []client.Record, next int64, err error) {
+	if permits.LacksOnTopic(ctx, kmsg.ACLOperationRead, t.Topic) {
+		return nil, wanted.from, kerr.TopicAuthorizationFailed
+	}
 	select {
 	case c.reads <- struct{}{}:
 		defer func() { <-c.reads }()

@@ -78,7 +78,7 @@ func (c *cluster) addLags(ctx context.Context, rows []groupRow) error {
 	for i := range rows {
 		groups[i] = rows[i].Group
 	}
-	lags, err := c.GroupLags(ctx, groups)
+	lags, err := c.groupLags(ctx, groups)
 	if err != nil {
 		return err
 	}
@@ -168,7 +168,7 @@ func (s *Console) group(k *cluster, r *http.Request, f form) (*page, error) {
 		}
 		return nil, notFound("Group %s does not exist.%s", safe(name), why)
 	}
-	lags, err := k.GroupLags(r.Context(), []client.Group{group})
+	lags, err := k.groupLags(r.Context(), []client.Group{group})
 	if err != nil {
 		return nil, err
 	}
@@ -177,7 +177,7 @@ func (s *Console) group(k *cluster, r *http.Request, f form) (*page, error) {
 		return nil, lag.Err
 	}
 	p := &groupPage{form: f, Name: name, State: group.State, Topics: lag.Topics(), Lag: lag.Sum()}
-	p.Settings = hasSettings(group.Type)
+	p.Settings = hasSettings(group.Type) && k.linksGroupConfigs(r.Context(), group)
 	p.Active = !slices.Contains([]string{"", "Empty", "Dead"}, group.State)
 	if p.OldestUnread, err = k.FindOldestUnread(r.Context(), lag); err != nil {
 		p.AgeUnknown = safeText(err.Error())

@@ -26,7 +26,7 @@ type lagWatch struct {
 
 // begin starts to read the offsets, unless that goes on already. It returns a channel that is
 // closed at the end.
-func (l *lagWatch) begin() <-chan struct{} {
+func (l *lagWatch) begin(ctx context.Context) <-chan struct{} {
 	l.lock.Lock()
 	defer l.lock.Unlock()
 	if l.running != nil {
@@ -40,7 +40,7 @@ func (l *lagWatch) begin() <-chan struct{} {
 	l.running = done
 	go func() {
 		defer close(done)
-		ctx, cancel := context.WithTimeout(context.Background(), patience)
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), patience)
 		defer cancel()
 		begun := time.Now()
 		found, err := l.Client.ReadGroupOffsets(ctx)

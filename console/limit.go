@@ -6,8 +6,11 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"weir/client"
 	"weir/config"
+	"weir/internal/permits"
 )
 
 // limitMoves sets the speed limit of the form, if there is one. The console calls it before the
@@ -38,6 +41,9 @@ func (c *cluster) limitMoves(r *http.Request, replicas map[client.TopicPartition
 
 // findCopyLimit returns the limit of the brokers that run, or 0.
 func (c *cluster) findCopyLimit(ctx context.Context, brokers []brokerRow) int64 {
+	if permits.LacksOnCluster(ctx, kmsg.ACLOperationDescribeConfigs) {
+		return 0
+	}
 	var running []int32
 	for _, b := range brokers {
 		if b.Up {

@@ -11,6 +11,7 @@ import (
 	"net/http"
 	"strings"
 
+	"weir/internal/audit"
 	"weir/web"
 )
 
@@ -31,7 +32,9 @@ func (s *Console) enter(r *http.Request) (_ *cluster, release func(), err error)
 	if err != nil {
 		return nil, nil, err
 	}
-	return &cluster{pooled, caller, session}, func() { unuse(); s.idle.Reset(idleConsole) }, nil
+	k := &cluster{clients: pooled, caller: caller, session: session, request: audit.RequestLine(r)}
+	k.lacks = k.newLacks(r)
+	return k, func() { unuse(); s.idle.Reset(idleConsole) }, nil
 }
 
 // identify authenticates a request by its session, or else by its own credentials.
@@ -164,6 +167,8 @@ func (s *Console) startSession(w http.ResponseWriter, r *http.Request, entered w
 	if renew != nil {
 		go s.keepRenewed(added, caller, renew)
 	}
+	s.config.Audit.Granted(audit.Event{Principal: caller.Principal, Address: caller.Address, Listener: service,
+		Operation: "Login", Request: audit.RequestLine(r), Service: service})
 	cookie.Value = added.secret
 	http.SetCookie(w, cookie)
 	return nil

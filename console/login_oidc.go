@@ -86,6 +86,6 @@ func (s *Console) finishOIDC(w http.ResponseWriter, r *http.Request) {
 
 func (s *Console) failOIDC(w http.ResponseWriter, r *http.Request, next string, err error) {
 	s.config.Audit.AuthenticationFailed(audit.Event{Address: web.CredentialsOf(r).Address, Listener: service,
-		Reason: "OpenID Connect: " + err.Error()})
+		Service: service, Reason: "OpenID Connect: " + err.Error()})
 	s.render(w, nil, s.loginPage(r, next, &failure{http.StatusUnauthorized, sentence(err.Error())}))
 }

@@ -11,10 +11,12 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/broker/metrics"
 	"weir/broker/status"
 	"weir/client"
+	"weir/internal/permits"
 )
 
 // topicRow is a topic in the list. Records counts offsets: compaction and transactions leave fewer
@@ -114,7 +116,7 @@ func (c *monitor) overview(ctx context.Context) (*overview, error) {
 	o := &overview{Begun: begun, Latency: time.Since(begun)}
 	state := c.ReadClusterState(ctx, &metadata)
 	o.Brokers, o.Nodes = len(metadata.Brokers), state.Cluster
-	offsetsRead := c.lags.begin()
+	offsetsRead := c.lags.begin(ctx)
 	var sizes map[client.TopicPartition]int64
 	var work sync.WaitGroup
 	work.Go(func() { sizes = readSizes(ctx, state, nil) })
@@ -168,6 +170,7 @@ func (c *monitor) olderRecords(ctx context.Context, topics []string) map[string]
 	if c.noBranch.Load() {
 		return nil
 	}
+	topics = slices.DeleteFunc(topics, func(t string) bool { return permits.LacksOnTopic(ctx, kmsg.ACLOperationDescribeConfigs, t) })
 	older := c.OlderRecords(ctx, topics)
 	c.noBranch.Store(len(older) == 0 && len(topics) > 0 && ctx.Err() == nil)
 	return older

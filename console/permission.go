@@ -122,11 +122,11 @@ func (c *cluster) mayRead(r *http.Request) func(context.Context) error {
 }
 
 // service names the console in the audit log.
-const service = "console"
+const service = audit.Console
 
 func (c *cluster) event(operation, resource string) audit.Event {
 	return audit.Event{Principal: c.caller.Principal, Address: c.caller.Address, Listener: service,
-		Operation: operation, Resource: resource}
+		Operation: operation, Resource: resource, Request: c.request, Service: service}
 }
 
 // deny logs a denial by the console itself, and returns its error.

@@ -13,9 +13,12 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/client"
 	"weir/client/where"
+	"weir/internal/permits"
 )
 
 // pageLength is how many records a page shows.
@@ -139,6 +142,10 @@ func (s *Console) records(k *cluster, r *http.Request) (*page, error) {
 	p.Search = searchOf(r.URL.Query())
 	if query.Next == "" { // not again for each further page
 		p.Findings = k.requestFindings(r).ofTopic(ctx, t.Topic, findingsAboveRecords)
+	}
+	if query.Order == "live" && permits.LacksOnTopic(ctx, kmsg.ACLOperationRead, t.Topic) {
+		p.Mistake = namePermission(r, kerr.TopicAuthorizationFailed).Error()
+		return &page{Template: "records", Title: t.Topic, Section: "topics", Status: http.StatusForbidden, Data: p}, nil
 	}
 	if query.Order == "live" {
 		p.Filtered = false // nothing has been searched yet

@@ -7,10 +7,12 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/client"
 	"weir/config"
+	"weir/internal/permits"
 )
 
 // setting is a row in a table of settings.
@@ -123,6 +125,9 @@ func (c *cluster) listSettings(
 
 // readSettings returns the settings of a topic or a broker as the brokers know them.
 func (c *cluster) readSettings(ctx context.Context, kind kmsg.ConfigResourceType, name string) ([]setting, error) {
+	if kind == client.TopicResource && permits.LacksOnTopic(ctx, kmsg.ACLOperationDescribeConfigs, name) {
+		return nil, kerr.TopicAuthorizationFailed
+	}
 	described, err := c.DescribeConfigs(ctx, kind, name)
 	if err != nil {
 		return nil, err

@@ -1,6 +1,7 @@
 package console
 
 import (
+	"cmp"
 	"context"
 	"encoding/base64"
 	"fmt"
@@ -56,6 +57,9 @@ func (s *Console) traceEvents(k *cluster, w http.ResponseWriter, r *http.Request
 	if !ok {
 		return &failure{http.StatusServiceUnavailable, "Too many traces are running on this broker."}
 	}
+	e := k.event("Trace", "Cluster:"+clusterResource)
+	e.Detail = "client=" + cmp.Or(client, "<all>")
+	s.config.Audit.Granted(e)
 	next := make(chan trace.Exchange)
 	go func() {
 		defer close(next)

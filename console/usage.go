@@ -9,8 +9,11 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/client"
+	"weir/internal/permits"
 )
 
 // topicReader is a group that reads a topic.
@@ -126,7 +129,7 @@ func (c *cluster) listReaders(ctx context.Context, topic string) (readers []topi
 	if err != nil {
 		return nil, err
 	}
-	lags, err := c.GroupLags(ctx, groups)
+	lags, err := c.groupLags(ctx, groups)
 	if err != nil {
 		return nil, err
 	}
@@ -149,6 +152,9 @@ func (c *cluster) listReaders(ctx context.Context, topic string) (readers []topi
 
 // listProducers returns the producers that the leaders of the partitions remember.
 func (c *cluster) listProducers(ctx context.Context, t kadm.TopicDetail) ([]topicProducer, error) {
+	if permits.LacksOnTopic(ctx, kmsg.ACLOperationRead, t.Topic) {
+		return nil, kerr.TopicAuthorizationFailed
+	}
 	var partitions []client.TopicPartition
 	for _, detail := range t.Partitions.Sorted() {
 		if detail.Leader >= 0 {

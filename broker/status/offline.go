@@ -8,6 +8,7 @@ import (
 
 	"weir/internal/nodehealth"
 	"weir/internal/offline"
+	"weir/internal/permits"
 )
 
 // ReadOffline asks a broker what the cluster's offline partitions wait for. Without Describe on the
@@ -19,7 +20,7 @@ func ReadOffline(ctx context.Context, b Requester) (offline.Diagnosis, error) {
 	}
 	var survey *Survey
 	visible := offline.FromMetadata(meta)
-	if len(visible.WithoutDir) > 0 { // a survey is slow while a broker is offline
+	if len(visible.WithoutDir) > 0 && !permits.LacksOnCluster(ctx, kmsg.ACLOperationDescribe) { // a survey is slow while a broker is offline
 		survey, _ = ReadSurvey(ctx, b) // it only adds details
 	}
 	return survey.completeOffline(visible), nil

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/nodehealth"
+	"weir/internal/permits"
 	"weir/protocol"
 )
 
@@ -29,6 +30,9 @@ func (s *Cluster) ReadQuorum(ctx context.Context, b Requester) error {
 
 // readQuorum is ReadQuorum, and returns the survey if the broker has made one.
 func (s *Cluster) readQuorum(ctx context.Context, b Requester) (*Survey, error) {
+	if permits.LacksOnCluster(ctx, kmsg.ACLOperationDescribe) {
+		return nil, protocol.ClusterAuthorizationFailed
+	}
 	ctx, cancel := context.WithTimeout(ctx, quorumTimeout)
 	defer cancel()
 	r, err := call[*kmsg.DescribeQuorumResponse](ctx, b, newSurveyRequest())

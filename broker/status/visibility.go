@@ -6,6 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/permits"
 	"weir/protocol"
 )
 
@@ -36,6 +37,9 @@ func CompleteView(ctx context.Context, b Requester, s *Cluster) {
 // A decision depends only on the ACLs that match a name. So it is enough to request one name that
 // only wildcards match, each literal name, and one name for each prefix.
 func SeesAllTopics(ctx context.Context, b Requester) bool {
+	if permits.LacksOnCluster(ctx, kmsg.ACLOperationDescribe) {
+		return false
+	}
 	ctx, cancel := context.WithTimeout(ctx, quorumTimeout)
 	defer cancel()
 	acls, err := call[*kmsg.DescribeACLsResponse](ctx, b, &kmsg.DescribeACLsRequest{Version: 2,
@@ -62,6 +66,9 @@ func SeesAllTopics(ctx context.Context, b Requester) bool {
 func mayDescribe(ctx context.Context, b Requester, topics ...string) bool {
 	q := &kmsg.MetadataRequest{Version: 12, AllowAutoTopicCreation: false}
 	for _, name := range topics {
+		if permits.LacksOnTopic(ctx, kmsg.ACLOperationDescribe, name) {
+			return false
+		}
 		q.Topics = append(q.Topics, kmsg.MetadataRequestTopic{Topic: &name})
 	}
 	r, err := call[*kmsg.MetadataResponse](ctx, b, q)

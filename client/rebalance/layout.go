@@ -8,10 +8,12 @@ import (
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/client"
 	"weir/internal/balance"
+	"weir/internal/permits"
 	"weir/internal/reach"
 	"weir/protocol"
 )
@@ -44,11 +46,15 @@ func Read(ctx context.Context, c *client.Client) (*Layout, error) {
 	q := kmsg.NewPtrListPartitionReassignmentsRequest()
 	q.TimeoutMillis = 10_000
 	balance.Attach(&q.UnknownTags, struct{}{})
-	answer, err := c.Manage(ctx, "listPartitionReassignments", q)
-	if err != nil {
-		return nil, err
+	resp := &kmsg.ListPartitionReassignmentsResponse{ErrorCode: kerr.ClusterAuthorizationFailed.Code}
+	if !permits.LacksOnCluster(ctx, kmsg.ACLOperationDescribe) {
+		answer, err := c.Manage(ctx, "listPartitionReassignments", q)
+		if err != nil {
+			return nil, err
+		}
+		resp = answer.(*kmsg.ListPartitionReassignmentsResponse)
 	}
-	resp := answer.(*kmsg.ListPartitionReassignmentsResponse)
+	var err error
 	l := &Layout{Running: client.ReassignmentsOf(resp), Sizes: map[client.Replica]int64{}, up: map[int32]bool{},
 		dirs: map[client.Replica]int16{}, badDirs: map[int32][]badDir{}}
 	if l.Denied = client.Failure(resp.ErrorCode, resp.ErrorMessage); l.Denied != nil && !client.IsDenied(l.Denied) {

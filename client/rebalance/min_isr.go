@@ -7,7 +7,10 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"weir/client"
+	"weir/internal/permits"
 )
 
 // minISROf returns min.insync.replicas of the topics for which it can be read, and the first error.
@@ -38,6 +41,7 @@ func (l *Layout) readMinISR(ctx context.Context, c *client.Client) {
 			}
 		}
 	}
+	topics = slices.DeleteFunc(topics, func(t string) bool { return permits.LacksOnTopic(ctx, kmsg.ACLOperationDescribeConfigs, t) })
 	l.minISR, _ = minISROf(ctx, c, topics) // without it, the lower disk limit applies
 }
 

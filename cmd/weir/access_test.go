@@ -212,6 +212,10 @@ func (f *accessFixture) checkLimited(r accessRow, v *visitor, isAuthenticated bo
 	return ok
 }
 
+// via has the end of a change's audit line, by the service of its row.
+var via = map[string]string{"console": ` request=.* service=console`, "rest": ` request=.* service=rest`,
+	"registry": ` request=.* service=registry`}
+
 var kafkaError = regexp.MustCompile(`"ErrorCode":-?[1-9]\d*`)
 
 func succeeded(r accessRow, got string) bool {
@@ -230,7 +234,7 @@ func (f *accessFixture) checkAllowed(r accessRow) {
 	} else if _, got := f.send(r, v); !succeeded(r, got) {
 		f.t.Errorf("%s as %q, want %q: %s", r, v.name, r.want, gist(got))
 	} else if r.rule == "change" {
-		f.awaitAudit(r, logged, `administrative change.* principal=User:admin address=127\.0\.0\.1.* result=ok`)
+		f.awaitAudit(r, logged, `administrative change.* principal=User:admin address=127\.0\.0\.1.* result=ok`+via[r.service])
 	}
 }
 
