@@ -81,6 +81,13 @@ func TestUsersOfContexts(t *testing.T) {
 			t.Errorf("the REST proxy reads %s from %s, error %v", got, topic, err)
 		}
 	}
+	if s, err := rest.GetByID(ctx, one, "customers-value"); err != nil {
+		t.Error(err)
+	} else if s, err = rest.Find(ctx, "customers-value", s); err != nil {
+		t.Error(err)
+	} else if _, err := s.Encode([]byte(`{"name":"a"}`)); err != nil {
+		t.Errorf("the REST proxy writes with another context's schema: %v", err)
+	}
 	restricted := shared.ForUser(hidesContexts{})
 	for range 2 {
 		if strings.Contains(decode(restricted, "customers"), "name") ||

@@ -1,6 +1,7 @@
 package schemas
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"net/http"
@@ -75,6 +76,11 @@ func (c *Client) Get(ctx context.Context, id int32) (*Schema, error) {
 	return c.GetByID(ctx, schema.ID{Number: id}, "")
 }
 
+// GetForSubject is Get for a producer, whose subject can be in any context.
+func (c *Client) GetForSubject(ctx context.Context, id int32, subject string) (*Schema, error) {
+	return c.GetByID(ctx, schema.ID{Number: id}, subject)
+}
+
 // GetByID returns the schema with an id or a GUID. Each context of a registry has its own ids:
 // the subject says which is meant, as in remote.Client.FindByID.
 func (c *Client) GetByID(ctx context.Context, id schema.ID, subject string) (*Schema, error) {
@@ -141,9 +147,9 @@ func (c *Client) Register(ctx context.Context, subject string, s *Schema) (*Sche
 
 // locate returns the schema of a version of a subject.
 func (c *Client) locate(ctx context.Context, subject string, found remote.Version) (*Schema, error) {
-	in := "" // the version is in the subject's own context
-	if strings.HasPrefix(subject, ":.") {
-		in = subject
+	in := cmp.Or(found.Subject, subject) // a registry also searches other contexts for an unqualified subject
+	if !strings.HasPrefix(in, ":.") {
+		in = ""
 	}
 	s, err := c.GetByID(ctx, schema.ID{Number: found.ID}, in)
 	if err != nil {

@@ -50,3 +50,28 @@ func TestSchemaInContext(t *testing.T) {
 		t.Errorf("got %s, error %v", got.Value, err)
 	}
 }
+
+func TestProduceByIDInContext(t *testing.T) {
+	responses := map[string]string{
+		"/contexts":                  `[".",".team"]`,
+		"/schemas/ids/5/subjects:.:": `["other-value"]`, "/schemas/ids/5": `{"schema":"\"int\""}`,
+		"/schemas/ids/5/subjects:.team:": `[":.team:t-value"]`, "/schemas/ids/5:.team:": `{"schema":"\"string\""}`,
+		"/schemas/ids/5:.team:t-value": `{"schema":"\"string\""}`, "/subjects/t-value": `{"subject":":.team:t-value","id":5,"version":1}`,
+	}
+	registry := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		fmt.Fprint(w, responses[r.URL.Path+r.URL.Query().Get("subject")])
+	}))
+	defer registry.Close()
+	var a API
+	a.Schemas = schemas.New(remote.Config{URLs: []string{registry.URL}}, nil)
+	q := &request{sends: avroType}
+	q.Request = httptest.NewRequest(http.MethodPost, "/topics/t", nil)
+	q.SetPathValue("topic", "t")
+	s, err := a.findSchema(t.Context(), q, "-value", new(number(5)), nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got, err := s.Encode([]byte(`"a"`)); string(got) != "\x00\x00\x00\x00\x05\x02a" {
+		t.Errorf("got %q, error %v", got, err)
+	}
+}

@@ -109,7 +109,8 @@ func (a *API) findSchema(
 func (a *API) findSchemaID(
 	ctx context.Context, topic string, isKey bool, d *dataBody,
 ) (*schemas.Schema, error) {
-	s, err := a.Schemas.Get(ctx, int32(*d.SchemaID))
+	known, _ := d.subject(topic, isKey, nil) // "" if the strategy needs the schema
+	s, err := a.Schemas.GetForSubject(ctx, int32(*d.SchemaID), known)
 	if err != nil {
 		return nil, explainSchema(err, "Error when fetching schema by id. schemaId = %d",
 			*d.SchemaID)
