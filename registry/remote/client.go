@@ -90,6 +90,8 @@ type request struct {
 	limit        int64 // of the response, in bytes
 	result       any   // gets the response
 	isOptional   bool  // the caller continues if the registry denies the request or does not know it
+	// isProbe extends isOptional to the responses of a gateway in front of the registry. They become a Refusal.
+	isProbe bool
 }
 
 // Refusal is the answer of a registry that does not do what a request asks for.
@@ -139,6 +141,12 @@ func (c *Client) getOptional(ctx context.Context, path string, result any) error
 		isOptional: true})
 }
 
+// probe is get for a request with isProbe.
+func (c *Client) probe(ctx context.Context, path string, result any) error {
+	return c.send(ctx, request{method: http.MethodGet, path: path, limit: c.config.MaxResponse, result: result,
+		isProbe: true})
+}
+
 // statusOf returns the HTTP status that has caused an error, or 0.
 func statusOf(err error) int {
 	if refusal, ok := errors.AsType[*Refusal](err); ok {
@@ -153,7 +161,7 @@ func statusOf(err error) int {
 // isTransient reports whether a request may succeed later although nothing was changed.
 func isTransient(err error) bool {
 	status := statusOf(err)
-	return err != nil && (status == 0 || status >= http.StatusInternalServerError ||
+	return err != nil && (status == 0 || status >= http.StatusInternalServerError && status != http.StatusNotImplemented ||
 		status == http.StatusTooManyRequests || status == http.StatusRequestTimeout)
 }
 
@@ -164,17 +172,18 @@ func (c *Client) isFailure(q request, err error) bool {
 	switch status := statusOf(err); {
 	case err == nil || isTransient(err):
 		return err != nil
-	case q.isOptional && isRefusal:
+	case q.isProbe || q.isOptional && isRefusal:
 		return false
 	case status == http.StatusUnauthorized || status == http.StatusForbidden:
 		return !c.isForUser
 	}
-	return !isRefusal || refusal.Code == 0
+	return !isRefusal || refusal.Code == 0 || refusal.Code == http.StatusNotFound // the code for an unknown path
 }
 
 // send sends a request to the first address of the registry that responds.
 func (c *Client) send(ctx context.Context, q request) (err error) {
 	err = &Unreachable{Text: "the schema registry has no address"}
+	var declined error // a gateway's response to a probe, which counts unless another address serves it
 	for _, base := range c.config.URLs {
 		err = c.sendTo(ctx, base, q)
 		if c.config.Log != nil && c.isFailure(q, err) && !errors.Is(ctx.Err(), context.Canceled) &&
@@ -183,10 +192,13 @@ func (c *Client) send(ctx context.Context, q request) (err error) {
 				"registry", cmp.Or(c.config.Location, weburl.Redact(base)), "error", err.Error())
 		}
 		if _, ok := errors.AsType[*Unreachable](err); !ok {
-			break
+			return err
+		}
+		if q.isProbe && !isTransient(err) {
+			declined = &Refusal{Status: statusOf(err), Message: err.Error()}
 		}
 	}
-	return err
+	return cmp.Or(declined, err)
 }
 
 // sendTo sends a request to one address of the registry.

@@ -36,6 +36,7 @@ func TestFailuresAreLogged(t *testing.T) {
 		{fixedResponse{200, "<html>"}, false, true},
 		{fixedResponse{404, "<html>"}, false, true},
 		{fixedResponse{404, `{"error_code":40403,"message":"no such id"}`}, false, false},
+		{fixedResponse{404, `{"error_code":404,"message":"HTTP 404 Not Found"}`}, false, true}, // the URL has a wrong path
 		{fixedResponse{401, ""}, false, true},
 		{fixedResponse{403, denied}, false, true},
 		{fixedResponse{403, denied}, true, false},

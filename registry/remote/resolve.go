@@ -45,7 +45,7 @@ func (c *Client) Resolve(ctx context.Context, id schema.ID, subjects ...string) 
 	var matches []string
 	var isOwned bool
 	if len(contexts) > 1 {
-		if matches, isOwned, err = whole.findContexts(ctx, path, contexts, subjects); err != nil {
+		if matches, isOwned, err = findContexts(ctx, whole.getOptional, path, contexts, subjects); err != nil {
 			return Resolved{}, err
 		}
 	}
@@ -87,7 +87,7 @@ func (c *Client) listContexts(ctx context.Context) (contexts []string, err error
 	if _, name := c.withoutContext(); name != "" {
 		return nil, nil
 	}
-	if err = c.getOptional(ctx, "/contexts", &contexts); isTransient(err) {
+	if err = c.probe(ctx, "/contexts", &contexts); isTransient(err) {
 		return nil, err
 	}
 	if err != nil || len(contexts) < 2 {
@@ -109,7 +109,7 @@ func (c *Client) FindByID(ctx context.Context, id schema.ID, subject string) (s 
 		contexts, err = c.listContexts(ctx)
 	}
 	if contexts != nil {
-		matches, _, err = c.findContexts(ctx, SchemaPath(id.Number, ""), contexts, []string{subject})
+		matches, _, err = findContexts(ctx, c.probe, SchemaPath(id.Number, ""), contexts, []string{subject})
 	}
 	if err != nil {
 		return s, "", err
@@ -129,7 +129,8 @@ type Registration struct {
 }
 
 // ListRegistrations returns what an id or a GUID means in each context, or in the one that the URL
-// names. The result is empty if the registry does not know it.
+// names. The result is empty if the registry does not know it. Contexts that the user may not read are
+// skipped, but if no other has the id, the denial of the default context or of all contexts is an error.
 func (c *Client) ListRegistrations(ctx context.Context, id schema.ID) ([]Registration, error) {
 	places, err := c.listPlaces(ctx, id)
 	if err != nil {
@@ -141,12 +142,16 @@ func (c *Client) ListRegistrations(ctx context.Context, id schema.ID) ([]Registr
 		running.Go(func() { all[i], errs[i] = c.getRegistration(ctx, p) })
 	}
 	running.Wait()
-	for _, err := range errs {
-		if err != nil && !IsUnknownID(err) && (len(places) == 1 || !isForbidden(err)) {
+	all = slices.DeleteFunc(all, func(r Registration) bool { return len(r.Subjects) == 0 })
+	isAllDenied := !slices.ContainsFunc(errs, func(err error) bool { return !isForbidden(err) })
+	for i, err := range errs {
+		switch {
+		case err == nil || IsUnknownID(err):
+		case !isForbidden(err), len(all) == 0 && (isAllDenied || qualify(places[i].Context) == defaultContext):
 			return nil, err
 		}
 	}
-	return slices.DeleteFunc(all, func(r Registration) bool { return len(r.Subjects) == 0 }), nil
+	return all, nil
 }
 
 // place is an id in a context. An empty Context stands for the only one.
@@ -159,7 +164,7 @@ type place struct {
 func (c *Client) listPlaces(ctx context.Context, id schema.ID) (places []place, err error) {
 	if id.Number == 0 {
 		whole, only := c.withoutContext()
-		err := whole.get(ctx, "/schemas/guids/"+id.String()+"/ids", &places)
+		err := whole.getOptional(ctx, "/schemas/guids/"+id.String()+"/ids", &places)
 		if IsNotFound(err) { // also the response of a registry without GUIDs
 			return nil, nil
 		}
@@ -181,7 +186,7 @@ func (c *Client) getRegistration(ctx context.Context, p place) (r Registration, 
 		r.Subjects, err = c.GetSubjects(ctx, p.ID)
 	} else {
 		in = qualify(p.Context)
-		err = c.getOptional(ctx, SchemaPath(p.ID, "")+"/subjects?subject="+url.QueryEscape(in), &r.Subjects)
+		err = c.probe(ctx, SchemaPath(p.ID, "")+"/subjects?subject="+url.QueryEscape(in), &r.Subjects)
 	}
 	if err == nil {
 		r.Schema, err = c.GetSchema(ctx, p.ID, in)
@@ -217,15 +222,15 @@ func isForbidden(err error) bool {
 
 // findContexts returns the contexts in which one of the wanted subjects has the schema at path, or else
 // all that have such a schema. Each is in the form ":.name:".
-func (c *Client) findContexts(
-	ctx context.Context, path string, contexts, wanted []string,
+func findContexts(
+	ctx context.Context, get func(ctx context.Context, path string, result any) error, path string, contexts, wanted []string,
 ) (found []string, isOwned bool, err error) {
 	subjects, errs := make([][]string, len(contexts)), make([]error, len(contexts))
 	var running sync.WaitGroup // Config.MaxConnections limits the requests
 	for i, name := range contexts {
 		contexts[i] = qualify(name)
 		running.Go(func() {
-			errs[i] = c.getOptional(ctx, path+"/subjects?deleted=true&subject="+url.QueryEscape(contexts[i]), &subjects[i])
+			errs[i] = get(ctx, path+"/subjects?deleted=true&subject="+url.QueryEscape(contexts[i]), &subjects[i])
 		})
 	}
 	running.Wait()
