@@ -121,9 +121,10 @@ func (c *check) checkSide(s *side, data []byte, rec *record.Record) string {
 		return ""
 	}
 	var prefix, header verdict
-	if len(data) >= idSize && data[0] == 0 {
-		id := schema.ID{Number: int32(binary.BigEndian.Uint32(data[1:]))}
-		if prefix = c.checkID(s, id, data[idSize:]); prefix.accepts() {
+	var inPrefix schema.ID
+	hasPrefix := len(data) >= idSize && data[0] == 0
+	if hasPrefix {
+		if inPrefix.Number = int32(binary.BigEndian.Uint32(data[1:])); s.hasAccepted && s.accepted == inPrefix {
 			return ""
 		}
 	}
@@ -133,6 +134,14 @@ func (c *check) checkSide(s *side, data []byte, rec *record.Record) string {
 		} else if header = c.checkID(s, id, index); header.accepts() {
 			return ""
 		}
+	}
+	if hasPrefix {
+		if prefix = c.checkID(s, inPrefix, data[idSize:]); prefix.accepts() {
+			return ""
+		}
+	}
+	if header.mustAsk && slices.Contains(c.result.Unknown, header.id) {
+		return "" // the header probably decides, and the data of each record can look like another id
 	}
 	if prefix.mustAsk || header.mustAsk {
 		c.addUnknown(prefix)

@@ -184,3 +184,19 @@ func TestRuleOf(t *testing.T) {
 		t.Error("an unknown class is accepted")
 	}
 }
+
+// Avro data without a prefix often begins with a zero byte, which must not cost anything for each record.
+func TestZerosBesideHeader(t *testing.T) {
+	var b record.Builder
+	for i := range 200 {
+		withHeaders(framed(byte(i)*byte(i%2)), guid.Encode(nil))(&b)
+	}
+	records, rule := b.Bytes(), Rule{"shop", Unchecked, TopicName}
+	if allocations := testing.AllocsPerRun(5, func() { Check(records, rule, findRegistered) }); allocations > 20 {
+		t.Errorf("%v allocations for 200 records", allocations)
+	}
+	got := Check(records, rule, func(schema.ID) (*Schema, bool) { return nil, false })
+	if len(got.Unknown) > 2 || !slices.Contains(got.Unknown, guid) {
+		t.Errorf("the registry is asked for %d ids", len(got.Unknown))
+	}
+}
