@@ -19,9 +19,9 @@ const envProvider = "org.apache.kafka.common.config.provider.EnvVarConfigProvide
 var variable = lazyregexp.New(`\$\{([^}:]*)::?([^}:]*)\}`)
 
 // expandEnvironment replaces the variables of the providers in config.providers whose class is
-// envProvider. All other text is literal. Unlike in Kafka, a variable that cannot be resolved is an
-// error, so that its name is not sent as a password.
-func (p Properties) expandEnvironment() error {
+// envProvider. All other text is literal. So is a variable that cannot be resolved, as in Kafka, for which
+// warn is called. In a config of the connection it is an error, so that its name is not sent as a password.
+func (p Properties) expandEnvironment(warn func(error)) error {
 	allowed := map[string]*regexp.Regexp{} // the names that each provider may read
 	for name := range strings.SplitSeq(p["config.providers"], ",") {
 		name = strings.TrimSpace(name)
@@ -38,26 +38,36 @@ func (p Properties) expandEnvironment() error {
 	if len(allowed) == 0 {
 		return nil
 	}
-	var err error
 	for _, key := range slices.Sorted(maps.Keys(p)) {
+		var err error
 		p[key] = variable().ReplaceAllStringFunc(p[key], func(text string) string {
 			parts := variable().FindStringSubmatch(text)
 			pattern, name := allowed[parts[1]], parts[2]
 			value, isSet := os.LookupEnv(name)
 			switch {
 			case pattern == nil:
-				return text
 			case !pattern.MatchString(name):
 				err = fmt.Errorf("%s: the environment variable %s is not allowed: add it to "+
 					"config.providers.%s.param.allowlist.pattern", key, name, parts[1])
 			case !isSet:
 				err = fmt.Errorf("%s: the environment variable %s is not set", key, name)
+			default:
+				return value
 			}
-			return value
+			return text
 		})
-		if err != nil {
+		if err != nil && isConnectionKey(key) {
 			return err
+		}
+		if err != nil {
+			warn(err)
 		}
 	}
 	return nil
+}
+
+// isConnectionKey reports whether a config says how to connect to the brokers.
+func isConnectionKey(key string) bool {
+	return key == "bootstrap.servers" || key == "security.protocol" ||
+		strings.HasPrefix(key, "sasl.") || strings.HasPrefix(key, "ssl.")
 }

@@ -32,7 +32,12 @@ func (s Source) Load() (Properties, error) {
 	if err != nil {
 		return nil, fmt.Errorf("cannot read %s: %w", s.File, err)
 	}
-	if err := p.expandEnvironment(); err != nil {
+	err = p.expandEnvironment(func(unresolved error) {
+		if s.Warnings != nil {
+			fmt.Fprintf(s.Warnings, "warning: %s: %v\n", s.File, unresolved)
+		}
+	})
+	if err != nil {
 		return nil, fmt.Errorf("%s: %w", s.File, err)
 	}
 	if p["sasl.username"] != "" && p.LacksCredentials() {
