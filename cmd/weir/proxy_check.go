@@ -30,7 +30,7 @@ If the file has several clusters, the command requests their metadata to find ou
 clusters need the same port. It ignores clusters that do not respond.
 
 With --from, the command also prints the advertised addresses, and connects to them. It fails if a
-broker rejects the proxy's credentials.
+broker rejects the proxy's credentials, or if the proxy does not trust a broker's certificate.
 
 Instead of a YAML file, the command takes --command-config, with the other flags of weir proxy that
 set addresses.`,

@@ -2,6 +2,8 @@ package file
 
 import (
 	"context"
+	"crypto/tls"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"net"
@@ -17,7 +19,8 @@ import (
 const loginLimit = 10 * time.Second
 
 // CheckLogins connects to the bootstrap servers of each cluster, its standby and its routes, as the proxy
-// would. The error has a line for each of these whose credentials or certificate a broker rejects.
+// would. The error has a line for each of these whose credentials or certificate a broker rejects, or whose
+// brokers the proxy does not trust.
 // Brokers that cannot be reached are no error, because the check may run on another machine.
 func (s Source) CheckLogins(ctx context.Context) error {
 	f, err := s.readForCheck()
@@ -71,9 +74,18 @@ func findRejection(ctx context.Context, v proxy.Cluster) error {
 			return fmt.Errorf("%w: correct the proxy's SASL mechanism or the broker's port", err)
 		case isNetwork && alert.Op == "remote error":
 			return fmt.Errorf("%s rejects the TLS handshake (%w): check the proxy's client certificate", addr, alert.Err)
+		case isUntrusted(err):
+			return fmt.Errorf("%w: check the broker's name and certificate, and the CA in upstream-tls or "+
+				"ssl.truststore.location", err)
 		}
 	}
 	return nil
+}
+
+// isUntrusted reports whether the proxy has rejected a broker's certificate.
+func isUntrusted(err error) bool {
+	return errors.As(err, new(*tls.CertificateVerificationError)) || errors.As(err, new(x509.UnknownAuthorityError)) ||
+		errors.As(err, new(x509.HostnameError)) || errors.As(err, new(x509.CertificateInvalidError))
 }
 
 // greet connects and sends ApiVersions, because with TLS 1.3 only the first read fails if a broker

@@ -38,6 +38,7 @@ type File struct {
 	opened   []io.Closer                  // the files that filters write to, and the keys of token issuers
 	settings map[string]map[string]string // those of the properties files, by the name of the file
 	checking bool
+	isEmpty  bool      // source is a client's properties file without configs
 	warnings []Problem // see addWarning
 	hints    []Problem // what works in another way than its author may expect
 	// clientWarnings are the warnings that the commands print for the same properties files.
@@ -67,7 +68,11 @@ func ReadLogged(name string, log *slog.Logger) (*File, error) {
 
 // ReadAgain reads the same file again. If a token issuer is down, its keys stay in use.
 func (f *File) ReadAgain() (*File, error) {
-	return readConfig(f.source, &File{log: f.log, knownKeys: f.keys})
+	next, err := readConfig(f.source, &File{log: f.log, knownKeys: f.keys})
+	if err == nil && next.isEmpty && !f.isEmpty { // with --upstream, it would mean plaintext without SASL
+		return nil, fmt.Errorf("%s is empty: restore its configs, or restart the proxy", f.source.Name)
+	}
+	return next, err
 }
 
 // readConfig reads a configuration file into f.

@@ -38,6 +38,7 @@ func (f *File) readClientCluster() error {
 	if err != nil {
 		return err
 	}
+	f.isEmpty = len(f.settings[name]) == 1 && f.settings[name]["bootstrap.servers"] == "" // the key is always set
 	if len(v.Upstream) == 0 {
 		v.Upstream = client.SplitServers(f.settings[name]["bootstrap.servers"])
 	}

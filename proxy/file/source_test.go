@@ -82,6 +82,21 @@ func TestClientFileIsReadAgain(t *testing.T) {
 	}
 }
 
+// A file is empty while a program rewrites it, and a pipe after the first read.
+func TestEmptiedClientFile(t *testing.T) {
+	from := clientSource(t, []string{"a:1"}, "security.protocol=SASL_SSL", plainClient)
+	f := must(from.Read(slog.New(slog.DiscardHandler)))
+	if err := os.Truncate(from.Name, 0); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := f.ReadAgain(); err == nil {
+		t.Error("the reload drops TLS and SASL")
+	}
+	if _, err := must(from.Read(slog.New(slog.DiscardHandler))).ReadAgain(); err != nil {
+		t.Errorf("a file that was always empty: %v", err)
+	}
+}
+
 func TestSecretsFromEnvironment(t *testing.T) {
 	const secret = "a long ${secret} of ours"
 	t.Setenv("TEST_SECRET", secret)
@@ -144,6 +159,8 @@ func TestCheckLogins(t *testing.T) {
 		"upstream: ['127.0.0.1:2'], routes: [{topics: [t], " + wrong + "}]":                                            "correct the proxy's credentials",
 		"upstream: [" + withTLS + "], upstream-tls: {server-name: broker.test, " + pair + "}":                          "",
 		"upstream: [" + withTLS + "], upstream-tls: {server-name: broker.test, ca: " + ca.File + "}":                   "check the proxy's client certificate",
+		"upstream: [" + withTLS + "], upstream-tls: {server-name: broker.test}":                                        "signed by unknown authority",
+		"upstream: [" + withTLS + "], upstream-tls: {server-name: other.test, " + pair + "}":                           "not other.test",
 		"upstream: ['127.0.0.1:1'], upstream-tls: true":                                                                "",
 	} {
 		name := write(t, "state: "+t.TempDir()+"\nclusters: [{name: c, listen: '127.0.0.1:0', mode: single, "+keys+"}]")
