@@ -223,7 +223,8 @@ func isForbidden(err error) bool {
 // findContexts returns the contexts in which one of the wanted subjects has the schema at path, or else
 // all that have such a schema. Each is in the form ":.name:".
 func findContexts(
-	ctx context.Context, get func(ctx context.Context, path string, result any) error, path string, contexts, wanted []string,
+	ctx context.Context, get func(ctx context.Context, path string, result any) error,
+	path string, contexts, wanted []string,
 ) (found []string, isOwned bool, err error) {
 	subjects, errs := make([][]string, len(contexts)), make([]error, len(contexts))
 	var running sync.WaitGroup // Config.MaxConnections limits the requests

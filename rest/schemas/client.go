@@ -71,13 +71,8 @@ func (c *Client) load(
 	return s, nil
 }
 
-// Get returns the schema with an id.
-func (c *Client) Get(ctx context.Context, id int32) (*Schema, error) {
-	return c.GetByID(ctx, schema.ID{Number: id}, "")
-}
-
-// GetForSubject is Get for a producer, whose subject can be in any context.
-func (c *Client) GetForSubject(ctx context.Context, id int32, subject string) (*Schema, error) {
+// Get is GetByID for an id that is a number.
+func (c *Client) Get(ctx context.Context, id int32, subject string) (*Schema, error) {
 	return c.GetByID(ctx, schema.ID{Number: id}, subject)
 }
 

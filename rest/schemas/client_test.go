@@ -46,7 +46,7 @@ func TestReferences(t *testing.T) {
 			"schema": "{\"type\":\"enum\",\"name\":\"C\",\"symbols\":[\"X\",\"Y\"]}"}`,
 	})
 	for range 2 {
-		s, err := c.Get(t.Context(), 7)
+		s, err := c.Get(t.Context(), 7, "")
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -72,11 +72,11 @@ func TestNextAddress(t *testing.T) {
 	defer silent.Close()
 	answers := map[string]string{"GET /schemas/ids/1": `{"schema": "\"int\""}`}
 	c, _ := newTestClient(t, answers, silent.URL)
-	if _, err := c.Get(t.Context(), 1); err != nil {
+	if _, err := c.Get(t.Context(), 1, ""); err != nil {
 		t.Error(err)
 	}
 	var refused *Error
-	if _, err := c.Get(t.Context(), 2); !errors.As(err, &refused) || refused.Code != 40401 {
+	if _, err := c.Get(t.Context(), 2, ""); !errors.As(err, &refused) || refused.Code != 40401 {
 		t.Errorf("got %v", err)
 	}
 }
@@ -89,7 +89,7 @@ func TestTooManyReferences(t *testing.T) {
 			{"name": %[1]q, "subject": %[1]q, "version": 1}]}`, strings.Repeat("x", next))
 	}))
 	defer server.Close()
-	_, err := New(remote.Config{URLs: []string{server.URL}}, nil).Get(t.Context(), 1)
+	_, err := New(remote.Config{URLs: []string{server.URL}}, nil).Get(t.Context(), 1, "")
 	if err == nil || !strings.Contains(err.Error(), "more than 200") {
 		t.Errorf("got %v", err)
 	}

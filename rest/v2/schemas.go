@@ -87,7 +87,7 @@ func (a *API) findSchema(
 	case id != nil && text != nil:
 		return nil, unprocessable("a request must have either a schema id or a schema, not both")
 	case id != nil:
-		found, err := a.Schemas.GetForSubject(ctx, int32(*id), subject)
+		found, err := a.Schemas.Get(ctx, int32(*id), subject)
 		if err != nil {
 			return nil, explainRegistry(err, "fetching schema by id. schemaId = %d", *id)
 		}

@@ -110,7 +110,7 @@ func (a *API) findSchemaID(
 	ctx context.Context, topic string, isKey bool, d *dataBody,
 ) (*schemas.Schema, error) {
 	known, _ := d.subject(topic, isKey, nil) // "" if the strategy needs the schema
-	s, err := a.Schemas.GetForSubject(ctx, int32(*d.SchemaID), known)
+	s, err := a.Schemas.Get(ctx, int32(*d.SchemaID), known)
 	if err != nil {
 		return nil, explainSchema(err, "Error when fetching schema by id. schemaId = %d",
 			*d.SchemaID)
