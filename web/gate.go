@@ -11,6 +11,7 @@ import (
 	"hash/crc32"
 	"net/http"
 	"strconv"
+	"strings"
 	"sync"
 	"time"
 
@@ -47,9 +48,13 @@ type Gate struct {
 	// turns lets an address run one check at a time, so that a client that guesses passwords does not
 	// delay the others.
 	turns [64]chan struct{}
+	// slowTurns are the turns of tokens with a header that no valid token has had. Anybody can send one
+	// with an unknown key id, whose check waits for the issuer's keys.
+	slowTurns [64]chan struct{}
 
-	mu    sync.Mutex
-	valid map[digest]remembered
+	mu      sync.Mutex
+	valid   map[digest]remembered
+	headers map[digest]bool // of valid tokens
 }
 
 type digest [sha256.Size]byte
@@ -61,9 +66,9 @@ type remembered struct {
 
 // NewGate returns a Gate.
 func NewGate(c GateConfig) *Gate {
-	g := &Gate{GateConfig: c, secret: []byte(rand.Text()), valid: map[digest]remembered{}}
+	g := &Gate{GateConfig: c, secret: []byte(rand.Text()), valid: map[digest]remembered{}, headers: map[digest]bool{}}
 	for i := range g.turns {
-		g.turns[i] = make(chan struct{}, 1)
+		g.turns[i], g.slowTurns[i] = make(chan struct{}, 1), make(chan struct{}, 1)
 	}
 	return g
 }
@@ -99,7 +104,7 @@ func (g *Gate) Authenticate(ctx context.Context, c Credentials) (*Caller, error)
 func (g *Gate) check(ctx context.Context, key digest, c Credentials) (*Caller, error) {
 	ctx, cancel := handshake.WithTimeout(ctx, checkTimeout)
 	defer cancel()
-	turn := g.turns[crc32.ChecksumIEEE([]byte(c.Address))%uint32(len(g.turns))]
+	turn := g.turnOf(c)
 	select {
 	case turn <- struct{}{}:
 		defer func() { <-turn }()
@@ -128,7 +133,33 @@ func (g *Gate) check(ctx context.Context, key digest, c Credentials) (*Caller, e
 		delete(g.valid, other)
 	}
 	g.valid[key] = remembered{found, until}
+	if c.Token != "" && found.Principal != Anonymous { // otherwise nothing may have checked the token
+		if len(g.headers) >= maxRemembered {
+			clear(g.headers)
+		}
+		g.headers[headerOf(c.Token)] = true
+	}
 	return found, nil
+}
+
+func (g *Gate) turnOf(c Credentials) chan struct{} {
+	i := crc32.ChecksumIEEE([]byte(c.Address)) % uint32(len(g.turns))
+	if c.Token == "" {
+		return g.turns[i]
+	}
+	header := headerOf(c.Token)
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if g.headers[header] {
+		return g.turns[i]
+	}
+	return g.slowTurns[i]
+}
+
+// headerOf identifies the header of a JWT, which has its key id.
+func headerOf(token string) digest {
+	header, _, _ := strings.Cut(token, ".")
+	return sha256.Sum256([]byte(header))
 }
 
 // HasExpired reports whether the credentials have expired.

@@ -4,7 +4,9 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"strconv"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -72,4 +74,38 @@ func TestWatchEndsWithinAMinute(t *testing.T) {
 			}
 		})
 	}
+}
+
+// slowKeys accepts the password "right" and tokens of the key "known". Other tokens wait for the issuer's keys.
+type slowKeys struct{ oneUser }
+
+func (u *slowKeys) Authenticate(ctx context.Context, c Credentials) (*Caller, error) {
+	if strings.HasPrefix(c.Token, "known.") {
+		return &Caller{Principal: "User:a"}, nil
+	}
+	if c.Token != "" {
+		time.Sleep(time.Second) // virtual time
+	}
+	return u.oneUser.Authenticate(ctx, c)
+}
+
+func TestUnknownKeysDoNotDelayValidCallers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		g := NewGate(GateConfig{Authenticator: &slowKeys{}})
+		if _, err := g.Authenticate(t.Context(), Credentials{Token: "known.first"}); err != nil {
+			t.Fatal(err)
+		}
+		var flood sync.WaitGroup
+		defer flood.Wait()
+		for i := range 30 {
+			flood.Go(func() { _, _ = g.Authenticate(t.Context(), Credentials{Token: strconv.Itoa(i) + ".forged"}) })
+		}
+		synctest.Wait()
+		for _, c := range []Credentials{{Token: "known.second"}, {User: "a", Password: "right"}} {
+			begun := time.Now()
+			if _, err := g.Authenticate(t.Context(), c); err != nil || time.Since(begun) > 0 {
+				t.Errorf("token %q, user %q: %v after %v", c.Token, c.User, err, time.Since(begun))
+			}
+		}
+	})
 }
