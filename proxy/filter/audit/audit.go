@@ -3,6 +3,7 @@ package audit
 import (
 	"encoding/json"
 	"io"
+	"slices"
 	"sync"
 	"time"
 
@@ -44,7 +45,8 @@ type Filter struct {
 // without any, all are audited.
 func New(lines io.Writer, keys []string) (*Filter, error) {
 	all, err := filter.Keys(keys)
-	return &Filter{keys: all, lines: lines}, err
+	slices.Sort(all)
+	return &Filter{keys: slices.Compact(all), lines: lines}, err
 }
 
 // Hooks implements filter.Filter.

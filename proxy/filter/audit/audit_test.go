@@ -93,3 +93,15 @@ func TestProduceNamesTopicWithoutRecords(t *testing.T) {
 		t.Errorf("%v allocations", n)
 	}
 }
+
+// A second line would also return the exchange's entry to the pool twice, so that two exchanges share it.
+func TestRepeatedKeyHasOneLine(t *testing.T) {
+	var b bytes.Buffer
+	f, _ := New(&b, []string{"DeleteTopics", "CreateTopics", "DeleteTopics"})
+	x := &filter.Exchange{Key: int16(kmsg.DeleteTopics)}
+	filter.NewChain(f).Begin(x)
+	_, err := x.Request(&kmsg.DeleteTopicsRequest{TopicNames: []string{"a"}})
+	if err != nil || x.After() != nil || strings.Count(b.String(), "\n") != 1 {
+		t.Errorf("got %s, %v", b.String(), err)
+	}
+}
