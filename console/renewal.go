@@ -61,6 +61,8 @@ func (s *Console) keepRenewed(x *session, c *web.Caller, r *renewal) {
 			return
 		case errors.Is(err, openid.ErrEnded):
 			s.failRenewal(x, c, errProviderEnded, err.Error())
+		case errors.Is(err, openid.ErrDeclined) && c.HasExpired():
+			s.failRenewal(x, c, errExpired, err.Error())
 		case web.IsRejection(err) && c.HasExpired(): // the gate has logged it
 			x.end(errRevoked)
 		case err != nil:

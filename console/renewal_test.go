@@ -141,3 +141,16 @@ func TestRenewalEndsSession(t *testing.T) {
 		})
 	}
 }
+
+func TestDeclinedRenewalAsksForLogin(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := startTokenSite(t)
+		s.failure.Store(&openid.ErrDeclined)
+		time.Sleep(tokenLifetime - time.Second) // the first token is still valid
+		s.open("/", 200)
+		time.Sleep(maxRenewalPause + 2*time.Second) // it expires, and the next attempt fails
+		if !has(s.open("/", 401), errExpired.text) {
+			t.Error("the page does not ask for a login")
+		}
+	})
+}

@@ -31,11 +31,18 @@ var ErrTicket = errors.New("the login has expired, or was begun in another tab o
 // ErrEnded is the error for a refresh token that has expired or was revoked.
 var ErrEnded = errors.New("the provider rejected the refresh token, because its session has ended")
 
+// ErrDeclined is wrapped in the error of a refresh to which the provider has responded without a usable token.
+// Unlike an outage, it probably lasts.
+var ErrDeclined = errors.New("the provider declined the refresh")
+
 // Tokens are what the provider has issued for one login.
 type Tokens struct {
 	Token   string    // for the brokers
 	Expires time.Time // of the access token; zero if the provider does not say
 	refresh string
+	// client remembers how the provider accepted the client's secret. A new one would repeat each failed
+	// request in the other way, and return only the second error.
+	client *oauth2.Config
 }
 
 // String hides the secrets.
@@ -134,30 +141,44 @@ func (p *Provider) redeem(ctx context.Context, callback, ticket, code string) (T
 	if id.Nonce != p.derive("nonce", ticket) {
 		return Tokens{}, errors.New("the provider's ID token belongs to another login: its nonce differs")
 	}
-	return p.tokensOf(issued), nil
+	return p.tokensOf(issued, client), nil
 }
 
 // Refresh replaces t with new tokens. Only ErrEnded is final. A provider may accept each refresh token
 // once, so calls for one login must not overlap, and t has the newest one even after an error.
 func (p *Provider) Refresh(ctx context.Context, t *Tokens) error {
-	d, client, err := p.discover(ctx, "")
+	d, _, err := p.discover(ctx, "")
 	if err != nil {
 		return err
 	}
-	issued, err := client.TokenSource(oidc.ClientContext(ctx, p.http), &oauth2.Token{RefreshToken: t.refresh}).Token()
+	issued, err := t.client.TokenSource(oidc.ClientContext(ctx, p.http), &oauth2.Token{RefreshToken: t.refresh}).Token()
 	if e, ok := errors.AsType[*oauth2.RetrieveError](err); ok && e.ErrorCode == "invalid_grant" {
 		return ErrEnded
+	} else if ok && isDeclined(e) {
+		return fmt.Errorf("%w (status %d, error %.100q)", ErrDeclined, e.Response.StatusCode, e.ErrorCode)
 	} else if err != nil {
 		return explainNoToken(err)
 	}
 	t.refresh = issued.RefreshToken // the old one, if the response has none
 	if p.usesIDToken {
+		if rawIDToken(issued) == "" {
+			return fmt.Errorf("%w: its response has no ID token", ErrDeclined)
+		}
 		if _, err := p.verify(ctx, d, issued); err != nil {
 			return err
 		}
 	}
-	*t = p.tokensOf(issued)
+	*t = p.tokensOf(issued, t.client)
 	return nil
+}
+
+// isDeclined reports whether the provider itself has rejected a request, and does not ask to repeat it.
+func isDeclined(e *oauth2.RetrieveError) bool {
+	switch e.Response.StatusCode {
+	case http.StatusBadRequest, http.StatusUnauthorized, http.StatusForbidden:
+		return e.ErrorCode != "" && e.ErrorCode != "temporarily_unavailable" && e.ErrorCode != "server_error"
+	}
+	return false
 }
 
 func explainNoToken(err error) error {
@@ -181,8 +202,8 @@ func (p *Provider) verify(ctx context.Context, d *discovery, issued *oauth2.Toke
 	return id, nil
 }
 
-func (p *Provider) tokensOf(issued *oauth2.Token) Tokens {
-	t := Tokens{Token: issued.AccessToken, Expires: issued.Expiry, refresh: issued.RefreshToken}
+func (p *Provider) tokensOf(issued *oauth2.Token, client *oauth2.Config) Tokens {
+	t := Tokens{Token: issued.AccessToken, Expires: issued.Expiry, refresh: issued.RefreshToken, client: client}
 	if p.usesIDToken {
 		t.Token = rawIDToken(issued)
 	}

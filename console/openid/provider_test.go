@@ -44,6 +44,12 @@ func startProvider(t *testing.T, isDown *atomic.Bool) map[string]string {
 		case r.URL.Path != "/token":
 			fmt.Fprintf(w, `{"issuer":"%s","authorization_endpoint":"%[1]s/auth","token_endpoint":"%[1]s/token",
 				"jwks_uri":"%[1]s/keys","id_token_signing_alg_values_supported":["EdDSA"]}`, issuer)
+		case r.Header.Get("Authorization") == "": // only client_secret_basic is allowed
+			w.WriteHeader(http.StatusUnauthorized)
+			fmt.Fprint(w, `{"error":"invalid_client","error_description":"hush"}`)
+		case r.PostFormValue("refresh_token") == "claimed":
+			w.WriteHeader(http.StatusBadRequest)
+			fmt.Fprint(w, `{"error":"invalid_request"}`)
 		case r.PostForm.Has("refresh_token") && r.PostFormValue("refresh_token") != fmt.Sprint(newest.Load()):
 			w.WriteHeader(http.StatusBadRequest)
 			fmt.Fprint(w, `{"error":"invalid_grant"}`)
@@ -124,12 +130,12 @@ func TestRefresh(t *testing.T) {
 	}
 	spent := tokens
 	isDown.Store(true)
-	if err := p.Refresh(t.Context(), &tokens); err == nil || errors.Is(err, ErrEnded) {
+	if err := p.Refresh(t.Context(), &tokens); err == nil || errors.Is(err, ErrEnded) || errors.Is(err, ErrDeclined) {
 		t.Errorf("an outage gives %v", err)
 	}
 	isDown.Store(false)
 	p.usesIDToken = true
-	if err := p.Refresh(t.Context(), &tokens); err == nil || tokens.Token != "access" {
+	if err := p.Refresh(t.Context(), &tokens); !errors.Is(err, ErrDeclined) || tokens.Token != "access" {
 		t.Errorf("a response without an ID token gives %q, %v", tokens.Token, err)
 	}
 	p.usesIDToken = false
@@ -140,5 +146,9 @@ func TestRefresh(t *testing.T) {
 	}
 	if err := p.Refresh(t.Context(), &spent); !errors.Is(err, ErrEnded) {
 		t.Errorf("a spent refresh token gives %v", err)
+	}
+	spent.refresh = "claimed"
+	if err := p.Refresh(t.Context(), &spent); !errors.Is(err, ErrDeclined) {
+		t.Errorf("invalid_request gives %v", err)
 	}
 }
