@@ -40,6 +40,9 @@ type conn struct {
 	forwarder  forwarder // nil until the client may send requests
 	// The method of the forwarder, bound once: binding it for each request would allocate memory.
 	askBroker func(kmsg.Request) (kmsg.Response, error)
+	// peekProduceStart for the next request, of produceSize bytes; also bound once.
+	peekProduce func() (protocol.ProduceStart, error)
+	produceSize int
 
 	client   filter.Client
 	clientID string // of the latest request
@@ -125,6 +128,10 @@ func (c *conn) serve() {
 		c.forwarder = newDirectForwarder(c)
 	}
 	c.askBroker = c.forwarder.askBroker
+	c.peekProduce = func() (protocol.ProduceStart, error) {
+		start, err := c.peekProduceStart(c.produceSize)
+		return start.ProduceStart, err
+	}
 	err := c.handleRequests()
 	c.reportFailure("client", err)
 	// Like Kafka, answer the requests that precede the end of the connection or an invalid

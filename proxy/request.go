@@ -199,6 +199,9 @@ func (c *conn) newExchange(
 		Key: h.Key, Version: h.Version, Received: received, Bytes: size,
 		Asker: c.askBroker, Flush: c.fromClient.flush,
 	}
+	if h.Key == int16(kmsg.Produce) {
+		c.produceSize, x.PeekProduce = size, c.peekProduce
+	}
 	chain.Begin(x)
 	return x
 }

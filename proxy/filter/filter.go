@@ -117,6 +117,10 @@ type Exchange struct {
 	// are none. Wait calls it.
 	Flush func() error
 
+	// PeekProduce returns the start of a Produce request without making the proxy hold the request. Only
+	// Before hooks may call it, and the result's slices end with the next call of Ask. It may be nil.
+	PeekProduce func() (protocol.ProduceStart, error)
+
 	// Memory counts what Request hooks add to the request; nil if nothing is counted.
 	Memory Memory
 

@@ -28,7 +28,7 @@ type Line struct {
 	TookMs     float64   `json:"took_ms"`
 	Refused    string    `json:"refused,omitempty"`
 	Topics     []string  `json:"topics,omitempty"`      // the id of a topic whose name is unknown
-	MoreTopics bool      `json:"more_topics,omitempty"` // the request has more than maxTopics
+	MoreTopics bool      `json:"more_topics,omitempty"` // the request has more than those
 }
 
 // Filter writes a Line for each exchange.
@@ -60,7 +60,7 @@ func (f *Filter) Hooks() (hooks []filter.Hook) {
 		}
 		hook := filter.Hook{Key: a.Key, Request: f.noteTopics}
 		if kmsg.Key(a.Key) == kmsg.Produce {
-			hook.Start = f.noteProducedTopic
+			hook = filter.Hook{Key: a.Key, Before: f.noteProducedTopic}
 		}
 		hooks = append(hooks, hook)
 	}

@@ -76,15 +76,21 @@ func TestLinesNameTopics(t *testing.T) {
 func TestProduceNamesTopicWithoutRecords(t *testing.T) {
 	var b bytes.Buffer
 	f, _ := New(&b, []string{"Produce"})
-	chain, start, x := filter.NewChain(f), &protocol.ProduceStart{Topics: 1, Topic: []byte("orders")}, new(filter.Exchange)
-	produce := func() {
-		*x = filter.Exchange{}
-		chain.Begin(x)
-		if enough, err := x.Start(start); !enough || err != nil || x.After() != nil {
-			t.Fatalf("the filter needs the whole request: %v", err)
-		}
+	chain, x := filter.NewChain(f), new(filter.Exchange)
+	if chain.Requests(int16(kmsg.Produce)) {
+		t.Error("the proxy must hold each Produce in memory")
 	}
-	if produce(); !strings.Contains(b.String(), `"topics":["orders"]`) {
+	start := protocol.ProduceStart{Topics: 2, Topic: []byte("orders")}
+	peek := func() (protocol.ProduceStart, error) { return start, nil }
+	produce := func() {
+		*x = filter.Exchange{PeekProduce: peek}
+		chain.Begin(x)
+		if err := x.Before(); err != nil {
+			t.Fatal(err)
+		}
+		x.After()
+	}
+	if produce(); !strings.Contains(b.String(), `"topics":["orders"],"more_topics":true`) {
 		t.Error(b.String())
 	}
 	f.lines = io.Discard

@@ -37,8 +37,8 @@ func (f *Filter) entryOf(x *filter.Exchange) *entry {
 	return e
 }
 
-// namesTopics reports whether the lines of an API key have topics. The proxy must decode such requests, so
-// Produce has them only if it is listed. Fetches name only the changes of their sessions.
+// namesTopics reports whether the lines of an API key have topics. Produce is frequent, so it has them
+// only if it is listed. Fetches name only the changes of their sessions.
 func (f *Filter) namesTopics(key int16) bool {
 	isListed := slices.Contains(f.keys, key)
 	switch kmsg.Key(key) {
@@ -86,19 +86,28 @@ func (f *Filter) noteTopics(x *filter.Exchange, q kmsg.Request) (kmsg.Response, 
 	return nil, nil
 }
 
-// noteProducedTopic is noteTopics for a Produce with one topic, whose records then stay unread.
-func (f *Filter) noteProducedTopic(x *filter.Exchange, p *protocol.ProduceStart) bool {
-	name := f.ids.Name(p.TopicID)
-	if name == "" && (len(p.Topic) == 0 || len(p.Topic) > maxTopicName) {
-		return false
+// noteProducedTopic keeps the first topic of a Produce. The others follow its records, which the proxy
+// forwards without holding them.
+func (f *Filter) noteProducedTopic(x *filter.Exchange) error {
+	if x.PeekProduce == nil {
+		return nil
 	}
-	e := f.entryOf(x)
-	if name != "" {
-		e.produced = name
-	} else if e.produced != string(p.Topic) {
-		e.produced = string(p.Topic)
+	p, err := x.PeekProduce()
+	if err != nil || p.Topics == 0 {
+		return nil // the proxy meets the same error when it forwards the request
 	}
-	e.line.Topics = append(e.line.Topics[:0], e.produced)
+	e, name := f.entryOf(x), p.Topic[:min(len(p.Topic), maxTopicName)]
+	if p.TopicID != [16]byte{} {
+		if f.ids.Name(p.TopicID) == "" { // if it fails, the line has the id
+			_ = f.ids.Resolve(x, &kmsg.ProduceRequest{Version: x.Version, Topics: []kmsg.ProduceRequestTopic{{TopicID: p.TopicID}}})
+		}
+		if e.produced = f.ids.Name(p.TopicID); e.produced == "" {
+			e.produced = protocol.UUID(p.TopicID).String()
+		}
+	} else if e.produced != string(name) {
+		e.produced = string(name)
+	}
+	e.line.Topics, e.line.MoreTopics = append(e.line.Topics[:0], e.produced), p.Topics > 1
 	x.Set(e)
-	return true
+	return nil
 }
