@@ -188,6 +188,7 @@ func (b *brokerConn) end(err error) {
 			"broker", b.brokerID, "client", b.client.client.Remote, "error", err.Error())
 	}
 	if refused && b.client.ctx.Err() == nil {
+		b.cluster.metadata.doubt(b.brokerID) // it may no longer be the leader
 		b.client.reportFailure("upstream", err)
 		b.client.end()
 	}

@@ -48,6 +48,7 @@ type conn struct {
 	clientID string // of the latest request
 	// The client can see only one broker at an address: see showOneBroker.
 	seesOneBroker atomic.Bool
+	isNotKafkaJS  bool         // see recognizeKafkaJS
 	splitWaitMs   atomic.Int32 // see leaveSession
 	login         clientLogin
 	passing       passingLogin

@@ -40,6 +40,19 @@ func needsOneBroker(q *kmsg.ApiVersionsRequest, clientID string) bool {
 	return major < 2 || major == 2 && minor < 10
 }
 
+// The newest request versions of KafkaJS, which uses them with Kafka 2.0 and later.
+const kafkaJSApiVersions, kafkaJSMetadata = 2, 6
+
+// recognizeKafkaJS shows one broker to KafkaJS. It takes all brokers at its bootstrap address for one, sends
+// only the records for the last of them, and reports success for all. It has no software name, applications
+// set its client id, and it omits ApiVersions when it reconnects, so only its versions reveal it. The few other
+// clients with the same versions also work with one broker.
+func (c *conn) recognizeKafkaJS(req kmsg.Request) {
+	if q, ok := req.(*kmsg.MetadataRequest); ok && q.Version == kafkaJSMetadata && !c.isNotKafkaJS {
+		c.seesOneBroker.Store(true)
+	}
+}
+
 // showOneBroker changes a response for a client that can see only one broker.
 func (c *conn) showOneBroker(resp kmsg.Response) {
 	id := c.cluster.lowestBroker()

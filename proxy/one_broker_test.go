@@ -45,6 +45,29 @@ func TestSingleForLibrdkafka(t *testing.T) {
 	}
 }
 
+func TestSingleForKafkaJS(t *testing.T) {
+	p, _ := start(t, Cluster{Single: true}, trio(t)[0].addr())
+	for _, c := range []struct {
+		name                  string
+		apiVersions, metadata int16 // -1 for no request
+		brokers               int
+	}{
+		{"KafkaJS", 2, 6, 1},
+		{"KafkaJS after it has reconnected", -1, 6, 1},
+		{"kafka-go", 0, 6, 3},
+		{"Java 2.1", 2, 7, 3},
+		{"sarama", -1, 7, 3},
+	} {
+		client := dial(t, p.Addr())
+		if c.apiVersions >= 0 {
+			client.ask(&kmsg.ApiVersionsRequest{Version: c.apiVersions})
+		}
+		if got := client.ask(&kmsg.MetadataRequest{Version: c.metadata}).(*kmsg.MetadataResponse); len(got.Brokers) != c.brokers {
+			t.Errorf("%s sees %d brokers, want %d", c.name, len(got.Brokers), c.brokers)
+		}
+	}
+}
+
 func TestWhoNeedsOneBroker(t *testing.T) {
 	for _, c := range []struct {
 		name, version, clientID string

@@ -71,6 +71,7 @@ func planParts(parts map[int32]kmsg.Request) routePlan {
 
 // planRequest decides which brokers get a request.
 func (r *router) planRequest(req kmsg.Request) (routePlan, error) {
+	r.conn.recognizeKafkaJS(req)
 	switch q := req.(type) {
 	case *kmsg.ApiVersionsRequest:
 		return r.planApiVersions(q), nil
@@ -148,6 +149,7 @@ func (r *router) planApiVersions(q *kmsg.ApiVersionsRequest) routePlan {
 		r.clientBroker = q.NodeID
 	}
 	r.conn.seesOneBroker.Store(needsOneBroker(q, r.conn.clientID))
+	r.conn.isNotKafkaJS = q.Version != kafkaJSApiVersions
 	removeExpectedBroker(q)
 	p := planFor(r.offeredClientBroker(), q)
 	p.mustDecode = true

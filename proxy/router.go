@@ -142,6 +142,7 @@ func (r *router) finishForward(rep *reply, frame *heldFrame) error {
 	for _, call := range rep.allCalls() {
 		select {
 		case <-call.done: // only calls that were not sent are complete
+			r.metadata().doubt(call.brokerID)
 			return cmp.Or(call.err, errNoLeader)
 		default:
 		}

@@ -199,3 +199,29 @@ func TestBootstrapServerThatOnlyAccepts(t *testing.T) {
 		dial(t, p.Addr()).ask(ids(1))
 	}
 }
+
+// Records with acks=0 have no response with an error, and the client may get its metadata from another proxy.
+func TestSingleLearnsFromLostRecords(t *testing.T) {
+	for name, lose := range map[string]func(*fake){
+		"rejected":    func(f *fake) { f.stop(func(nc net.Conn) { _, _ = nc.Read(make([]byte, 1)) }) },
+		"unreachable": func(f *fake) { f.stop(nil) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			all, change := changingTrio(t)
+			p, _ := start(t, Cluster{Single: true}, all[0].addr())
+			dial(t, p.Addr()).ask(produceTo(1, 1))
+			change.Store(new(func(r *kmsg.MetadataResponse) { r.Topics[0].Partitions[1].Leader = 3 }))
+			lose(all[1])
+			c := dial(t, p.Addr())
+			if _, err := c.Write(requestFrame(produceTo(0, 1), 1, "test")); err != nil {
+				t.Fatal(err)
+			}
+			if err := c.closed(); err != nil {
+				t.Fatal(err)
+			}
+			if got := who(dial(t, p.Addr()).ask(produceTo(1, 1))); got != "1 1:3" {
+				t.Errorf("got %s, want the response of the new leader, broker 3", got)
+			}
+		})
+	}
+}
