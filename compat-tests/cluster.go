@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -22,6 +23,7 @@ type ClusterConfig struct {
 	Each     func(i int) []string // additional settings of broker i, if not nil
 	// address that broker i advertises on a second listener, if not nil
 	Outside func(i int) string
+	SASL    bool // brokers have a second listener, which requires SASL/PLAIN as SecuredUser
 }
 
 // StartCluster runs brokers on free ports of 127.0.0.1 without data, and stops them when the test
@@ -56,6 +58,23 @@ func (c Cluster) Seeds() string {
 // Controller returns host:port of the broker's controller listener. Brokers of a cluster have one.
 func (b *Broker) Controller() string { return "127.0.0.1:" + b.control }
 
+// common returns the settings that all brokers share. controllers are the ports of the voters.
+func (config ClusterConfig) common(controllers []string) []string {
+	n := config.Brokers
+	var voters []string
+	for i, port := range controllers {
+		voters = append(voters, fmt.Sprintf("%d@127.0.0.1:%s", i+1, port))
+	}
+	replicas := min(n, 3)
+	return append([]string{
+		"controller.listener.names=CONTROLLER",
+		"controller.quorum.voters=" + strings.Join(voters, ","),
+		fmt.Sprintf("offsets.topic.replication.factor=%d", replicas),
+		fmt.Sprintf("transaction.state.log.replication.factor=%d", replicas),
+		fmt.Sprintf("transaction.state.log.min.isr=%d", min(n, 2)),
+	}, config.Settings...)
+}
+
 func newCluster(dir string, config ClusterConfig) (Cluster, error) {
 	n := config.Brokers
 	ports, err := freePorts(3 * n)
@@ -64,18 +83,6 @@ func newCluster(dir string, config ClusterConfig) (Cluster, error) {
 	}
 	controllers := ports[n : 2*n]
 	outside := ports[2*n:]
-	var voters []string
-	for i, port := range controllers {
-		voters = append(voters, fmt.Sprintf("%d@127.0.0.1:%s", i+1, port))
-	}
-	replicas := min(n, 3)
-	common := append([]string{
-		"process.roles=broker,controller", "controller.listener.names=CONTROLLER",
-		"controller.quorum.voters=" + strings.Join(voters, ","),
-		fmt.Sprintf("offsets.topic.replication.factor=%d", replicas),
-		fmt.Sprintf("transaction.state.log.replication.factor=%d", replicas),
-		fmt.Sprintf("transaction.state.log.min.isr=%d", min(n, 2)),
-	}, config.Settings...)
 	var c Cluster
 	for i := range n {
 		b := &Broker{
@@ -83,36 +90,76 @@ func newCluster(dir string, config ClusterConfig) (Cluster, error) {
 			control: controllers[i],
 			dir:     filepath.Join(dir, fmt.Sprint(i+1)),
 		}
-		listeners := "PLAINTEXT://" + b.Addr + ",CONTROLLER://127.0.0.1:" + b.control
-		advertised := "PLAINTEXT://" + b.Addr
-		if config.Outside != nil {
-			b.Outside = "127.0.0.1:" + outside[i]
-			listeners += ",OUTSIDE://" + b.Outside
-			advertised += ",OUTSIDE://" + config.Outside(i)
-		}
-		b.settings = append([]string{
-			fmt.Sprintf("node.id=%d", i+1),
-			"listeners=" + listeners,
-			"advertised.listeners=" + advertised,
-			"inter.broker.listener.name=PLAINTEXT",
-			"listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT," +
-				"OUTSIDE:PLAINTEXT",
-		}, common...)
-		if config.Each != nil {
-			b.settings = append(b.settings, config.Each(i)...)
-		}
-		if version := os.Getenv(envKafka); version != "" {
-			b.kind = apacheKafka
-			b.settings = append([]string{version}, b.settings...)
-		} else if _, err := Binary(); err != nil {
-			return nil, err
-		}
-		if err := os.Mkdir(b.dir, 0o755); err != nil {
+		if err := b.configure(config, i, outside[i], config.common(controllers)); err != nil {
 			return nil, err
 		}
 		c = append(c, b)
 	}
 	return c, nil
+}
+
+// configure prepares the start of broker i of a cluster. It is also a controller if it has a port for that.
+func (b *Broker) configure(config ClusterConfig, i int, outsidePort string, common []string) error {
+	roles, listeners, outsideProtocol := "broker", "PLAINTEXT://"+b.Addr, "PLAINTEXT"
+	advertised := listeners
+	if b.control != "" {
+		roles += ",controller"
+		listeners += ",CONTROLLER://" + b.Controller()
+	}
+	if config.Outside != nil || config.SASL {
+		b.Outside = "127.0.0.1:" + outsidePort
+		address := b.Outside
+		if config.Outside != nil {
+			address = config.Outside(i)
+		}
+		listeners += ",OUTSIDE://" + b.Outside
+		advertised += ",OUTSIDE://" + address
+	}
+	if config.SASL {
+		outsideProtocol = "SASL_PLAINTEXT"
+		b.settings = []string{"sasl.enabled.mechanisms=PLAIN",
+			"listener.name.outside.plain.sasl.jaas.config=" + serverLogin("PLAIN")}
+	}
+	b.settings = append(b.settings,
+		fmt.Sprintf("node.id=%d", i+1),
+		"process.roles="+roles,
+		"listeners="+listeners,
+		"advertised.listeners="+advertised,
+		"inter.broker.listener.name=PLAINTEXT",
+		"listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,OUTSIDE:"+outsideProtocol,
+	)
+	b.settings = append(b.settings, common...)
+	if config.Each != nil {
+		b.settings = append(b.settings, config.Each(i)...)
+	}
+	if version := os.Getenv(envKafka); version != "" {
+		b.kind = apacheKafka
+		b.settings = append([]string{version}, b.settings...)
+	} else if _, err := Binary(); err != nil {
+		return err
+	}
+	return os.Mkdir(b.dir, 0o755)
+}
+
+// Add starts one more broker, which is not a controller, and returns the larger cluster. config is that
+// of StartCluster.
+func (c Cluster) Add(t testing.TB, config ClusterConfig) Cluster {
+	t.Helper()
+	ports, err := freePorts(2)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var controllers []string
+	for _, b := range c[:config.Brokers] {
+		controllers = append(controllers, b.control)
+	}
+	b := &Broker{Addr: "127.0.0.1:" + ports[0], dir: filepath.Join(t.TempDir(), fmt.Sprint(len(c)+1))}
+	if err := b.configure(config, len(c), ports[1], config.common(controllers)); err != nil {
+		t.Fatal(err)
+	}
+	b.stopAtEndOf(t)
+	b.Restart(t)
+	return append(slices.Clone(c), b)
 }
 
 // start starts all nodes at the same time, because no node is ready without a quorum.

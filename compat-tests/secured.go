@@ -161,7 +161,7 @@ func (s *Secured) SuiteLogin() []string {
 // Certificates are files in PEM: an authority, and what it has signed.
 type Certificates struct {
 	CA     string
-	Server string // key and certificate in one file, for localhost, 127.0.0.1 and issuer.test
+	Server string // key and certificate in one file, for localhost, 127.0.0.1, issuer.test and (*.)kafka.localhost
 	Client string // the same, of CN=client
 	pool   *x509.CertPool
 	ca     *x509.Certificate
@@ -206,7 +206,7 @@ func (c *Certificates) Issue(t testing.TB, file, name string, end time.Time) {
 	key, der := c.sign(t, &x509.Certificate{
 		Subject:     pkix.Name{CommonName: name},
 		NotAfter:    end,
-		DNSNames:    []string{"localhost", "issuer.test"},
+		DNSNames:    []string{"localhost", "issuer.test", "kafka.localhost", "*.kafka.localhost"},
 		IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1)},
 		KeyUsage:    x509.KeyUsageDigitalSignature,
 		ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth},

@@ -39,7 +39,7 @@ func TestSuites(t *testing.T) {
 	}
 	var all sync.WaitGroup
 	defer all.Wait()
-	for _, client := range clients.All() {
+	for _, client := range clients.WithShareConsumers() {
 		for _, nodes := range []int{1, 3} {
 			all.Go(func() {
 				t.Run(fmt.Sprintf("%s/nodes=%d", client.Name, nodes), func(t *testing.T) {

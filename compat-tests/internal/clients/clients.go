@@ -2,8 +2,11 @@ package clients
 
 import (
 	"context"
+	"crypto/tls"
+	"crypto/x509"
 	"errors"
 	"fmt"
+	"os"
 	"slices"
 	"strings"
 	"sync"
@@ -19,7 +22,33 @@ import (
 // Target is a cluster or a proxy.
 type Target struct {
 	Bootstrap      string // host:port, or several with commas
-	User, Password string // for SASL/PLAIN without TLS, unless User is empty
+	User, Password string // for SASL/PLAIN, unless User is empty
+	CA             string // a PEM file with the authority to trust; empty without TLS
+}
+
+// protocol returns the value of security.protocol.
+func (to Target) protocol() string {
+	transport := "PLAINTEXT"
+	if to.CA != "" {
+		transport = "SSL"
+	}
+	if to.User != "" {
+		return "SASL_" + transport
+	}
+	return transport
+}
+
+// tls returns the configuration for Go clients, or nil without TLS.
+func (to Target) tls(t testing.TB) *tls.Config {
+	if to.CA == "" {
+		return nil
+	}
+	text, err := os.ReadFile(to.CA)
+	roots := x509.NewCertPool()
+	if !roots.AppendCertsFromPEM(text) {
+		t.Fatalf("no certificate in %s (error: %v)", to.CA, err)
+	}
+	return &tls.Config{RootCAs: roots}
 }
 
 func (to Target) seeds() []string { return strings.Split(to.Bootstrap, ",") }
@@ -205,7 +234,7 @@ func (c Client) Consume(t testing.TB, to Target, group, topic string, n int) (re
 // topic, sarama and kafka-go can run out of retries and return NOT_COORDINATOR, also with Apache Kafka.
 func AwaitCoordinator(t testing.TB, to Target, group string) {
 	t.Helper()
-	client, err := franzGo{}.client(to)
+	client, err := franzGo{}.client(t, to)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -16,7 +16,7 @@
 // site-packages, and Java has only kafka-clients and its declared dependencies. Only these configs
 // are set:
 //
-//   - the bootstrap servers, the group id, and SASL/PLAIN if the [Target] has a user
+//   - the bootstrap servers, the group id, SASL/PLAIN if the [Target] has a user, and TLS if it has a CA
 //   - a group without committed offsets starts at the earliest offset
 //   - Java's serializers and deserializers for byte arrays
 //   - sarama's Producer.Return.Successes and Consumer.Return.Errors, without which it reports neither
@@ -27,9 +27,9 @@
 // # Drivers
 //
 // The Go clients run in the test's process, and kcat is its own program. The others run in a driver,
-// which has the arguments BOOTSTRAP USER PASSWORD, and as a consumer also GROUP TOPIC. It reads
-// commands from standard input, and closes its client at the end of the input. Keys and values are
-// hexadecimal.
+// which has the arguments BOOTSTRAP PROTOCOL USER PASSWORD CA, and as a consumer also GROUP TOPIC.
+// It reads commands from standard input, and closes its client at the end of the input. Keys and
+// values are hexadecimal.
 //
 //	send TOPIC KEY:VALUE...   produce these records, and wait for the results
 //	commit                    commit the offsets of all records printed so far

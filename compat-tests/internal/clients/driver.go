@@ -66,7 +66,7 @@ func kafkaJS(t testing.TB) *exec.Cmd {
 }
 
 func (d driver) producer(t testing.TB, to Target) (*Producer, error) {
-	s, err := d.start(t, nil, to.Bootstrap, to.User, to.Password)
+	s, err := d.start(t, nil, to.Bootstrap, to.protocol(), to.User, to.Password, to.CA)
 	send := func(ctx context.Context, topic string, records []Record) error {
 		command := []byte("send " + topic)
 		for _, r := range records {
@@ -78,7 +78,7 @@ func (d driver) producer(t testing.TB, to Target) (*Producer, error) {
 }
 
 func (d driver) consumer(t testing.TB, to Target, group, topic string, c *Consumer) error {
-	s, err := d.start(t, c, to.Bootstrap, to.User, to.Password, group, topic)
+	s, err := d.start(t, c, to.Bootstrap, to.protocol(), to.User, to.Password, to.CA, group, topic)
 	s.consumeFor(c)
 	c.commit = func(ctx context.Context) error { return s.call(ctx, "commit\n") }
 	c.close = func() error { return s.end(t) }

@@ -10,15 +10,18 @@ import (
 
 type franzGo struct{ share bool }
 
-func (franzGo) client(to Target, options ...kgo.Opt) (*kgo.Client, error) {
+func (franzGo) client(t testing.TB, to Target, options ...kgo.Opt) (*kgo.Client, error) {
+	if to.CA != "" {
+		options = append(options, kgo.DialTLSConfig(to.tls(t)))
+	}
 	if to.User != "" {
 		options = append(options, kgo.SASL(plain.Auth{User: to.User, Pass: to.Password}.AsMechanism()))
 	}
 	return kgo.NewClient(append(options, kgo.SeedBrokers(to.seeds()...))...)
 }
 
-func (f franzGo) producer(_ testing.TB, to Target) (*Producer, error) {
-	client, err := f.client(to)
+func (f franzGo) producer(t testing.TB, to Target) (*Producer, error) {
+	client, err := f.client(t, to)
 	send := func(ctx context.Context, topic string, records []Record) error {
 		var all []*kgo.Record
 		for _, r := range records {
@@ -30,12 +33,12 @@ func (f franzGo) producer(_ testing.TB, to Target) (*Producer, error) {
 	return &Producer{send: send, close: func() error { client.Close(); return nil }}, err
 }
 
-func (f franzGo) consumer(_ testing.TB, to Target, group, topic string, c *Consumer) error {
+func (f franzGo) consumer(t testing.TB, to Target, group, topic string, c *Consumer) error {
 	join := kgo.ConsumerGroup
 	if f.share {
 		join = kgo.ShareGroup
 	}
-	client, err := f.client(to, join(group), kgo.ConsumeTopics(topic))
+	client, err := f.client(t, to, join(group), kgo.ConsumeTopics(topic))
 	if err != nil {
 		return err
 	}

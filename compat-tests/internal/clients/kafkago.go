@@ -22,9 +22,9 @@ func (kafkaGo) mechanism(to Target) sasl.Mechanism {
 	return plain.Mechanism{Username: to.User, Password: to.Password}
 }
 
-func (k kafkaGo) producer(_ testing.TB, to Target) (*Producer, error) {
+func (k kafkaGo) producer(t testing.TB, to Target) (*Producer, error) {
 	// A copy of the default transport, whose connections and metadata would outlive the test.
-	transport := &kafka.Transport{Dial: kafka.DefaultTransport.(*kafka.Transport).Dial, SASL: k.mechanism(to)}
+	transport := &kafka.Transport{Dial: kafka.DefaultTransport.(*kafka.Transport).Dial, SASL: k.mechanism(to), TLS: to.tls(t)}
 	writer := &kafka.Writer{Addr: kafka.TCP(to.seeds()...), Transport: transport}
 	send := func(ctx context.Context, topic string, records []Record) error {
 		var all []kafka.Message
@@ -39,9 +39,9 @@ func (k kafkaGo) producer(_ testing.TB, to Target) (*Producer, error) {
 	}}, nil
 }
 
-func (k kafkaGo) consumer(_ testing.TB, to Target, group, topic string, c *Consumer) error {
+func (k kafkaGo) consumer(t testing.TB, to Target, group, topic string, c *Consumer) error {
 	dialer := *kafka.DefaultDialer
-	dialer.SASLMechanism = k.mechanism(to)
+	dialer.SASLMechanism, dialer.TLS = k.mechanism(to), to.tls(t)
 	reader := kafka.NewReader(kafka.ReaderConfig{Brokers: to.seeds(), GroupID: group, Topic: topic, Dialer: &dialer})
 	var mu sync.Mutex
 	uncommitted := map[int]kafka.Message{} // the last one of each partition

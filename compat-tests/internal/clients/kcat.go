@@ -21,9 +21,12 @@ import (
 type kcat struct{}
 
 func (kcat) command(to Target, args ...string) *exec.Cmd {
-	all := []string{"-b", to.Bootstrap}
+	all := []string{"-b", to.Bootstrap, "-X", "security.protocol=" + to.protocol()}
+	if to.CA != "" {
+		all = append(all, "-X", "ssl.ca.location="+to.CA)
+	}
 	if to.User != "" {
-		all = append(all, "-X", "security.protocol=SASL_PLAINTEXT", "-X", "sasl.mechanism=PLAIN",
+		all = append(all, "-X", "sasl.mechanism=PLAIN",
 			"-X", "sasl.username="+to.User, "-X", "sasl.password="+to.Password)
 	}
 	cmd := exec.Command("kcat", append(all, args...)...)
@@ -73,7 +76,7 @@ func (k kcat) consumer(t testing.TB, to Target, group, topic string, c *Consumer
 		mu.Lock()
 		want := maps.Clone(uncommitted)
 		mu.Unlock()
-		if err := awaitCommit(ctx, p, to, group, topic, maps.Clone(want)); err != nil {
+		if err := awaitCommit(ctx, t, p, to, group, topic, maps.Clone(want)); err != nil {
 			return err // the next Commit must wait for these offsets too
 		}
 		mu.Lock()
@@ -105,8 +108,8 @@ func readKcatRecord(output *bufio.Reader) (r Record, err error) {
 }
 
 // awaitCommit asks with another client until kcat has committed at least these offsets.
-func awaitCommit(ctx context.Context, p *process, to Target, group, topic string, want map[int32]int64) error {
-	client, err := franzGo{}.client(to)
+func awaitCommit(ctx context.Context, t testing.TB, p *process, to Target, group, topic string, want map[int32]int64) error {
+	client, err := franzGo{}.client(t, to)
 	if err != nil {
 		return err
 	}

@@ -12,17 +12,18 @@ import (
 
 type saramaGo struct{}
 
-func (saramaGo) config(to Target) *sarama.Config {
+func (saramaGo) config(t testing.TB, to Target) *sarama.Config {
 	config := sarama.NewConfig()
 	config.Producer.Return.Successes = true
 	config.Consumer.Return.Errors = true
 	config.Consumer.Offsets.Initial = sarama.OffsetOldest
 	config.Net.SASL.Enable, config.Net.SASL.User, config.Net.SASL.Password = to.User != "", to.User, to.Password
+	config.Net.TLS.Enable, config.Net.TLS.Config = to.CA != "", to.tls(t)
 	return config
 }
 
-func (s saramaGo) producer(_ testing.TB, to Target) (*Producer, error) {
-	producer, err := sarama.NewSyncProducer(to.seeds(), s.config(to))
+func (s saramaGo) producer(t testing.TB, to Target) (*Producer, error) {
+	producer, err := sarama.NewSyncProducer(to.seeds(), s.config(t, to))
 	if err != nil {
 		return nil, err
 	}
@@ -45,8 +46,8 @@ func (s saramaGo) producer(_ testing.TB, to Target) (*Producer, error) {
 	return &Producer{send: send, close: producer.Close}, nil
 }
 
-func (s saramaGo) consumer(_ testing.TB, to Target, group, topic string, c *Consumer) error {
-	member, err := sarama.NewConsumerGroup(to.seeds(), group, s.config(to))
+func (s saramaGo) consumer(t testing.TB, to Target, group, topic string, c *Consumer) error {
+	member, err := sarama.NewConsumerGroup(to.seeds(), group, s.config(t, to))
 	if err != nil {
 		return err
 	}

@@ -47,21 +47,24 @@ var shareTable = []Client{
 	{Name: "confluent-kafka-share", Acks: -1, Share: true, library: python("confluent-kafka-share", packages.ConfluentKafka)},
 }
 
-// All returns the rows of Each, and the share consumers. With -short, it adds only franz-go and its
-// share consumer to the four rows.
-func All() []Client {
+// WithShareConsumers returns the rows of [All], and the share consumers. With -short, it adds only
+// franz-go and its share consumer to the four rows.
+func WithShareConsumers() []Client {
 	return slices.DeleteFunc(slices.Concat(table, shareTable), func(c Client) bool {
 		_, isFranzGo := c.library.(franzGo)
 		return testing.Short() && !c.short && !isFranzGo
 	})
 }
 
-// Each runs a subtest for each row, or for four rows with -short. A row is installed when it is first
-// used, and fails if its runtime is missing.
+// All returns the rows, or four rows with -short. A row is installed when it is first used, and fails
+// if its runtime is missing.
+func All() []Client {
+	return slices.DeleteFunc(slices.Clone(table), func(c Client) bool { return testing.Short() && !c.short })
+}
+
+// Each runs a subtest for each row of [All].
 func Each(t *testing.T, test func(*testing.T, Client)) {
-	for _, c := range table {
-		if c.short || !testing.Short() {
-			t.Run(c.Name, func(t *testing.T) { test(t, c) })
-		}
+	for _, c := range All() {
+		t.Run(c.Name, func(t *testing.T) { test(t, c) })
 	}
 }

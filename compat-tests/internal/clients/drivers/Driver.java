@@ -27,17 +27,20 @@ public class Driver {
         });
         input.setDaemon(true);
         input.start();
-        Map<String, Object> config = new HashMap<>(Map.of("bootstrap.servers", args[0]));
-        if (!args[1].isEmpty()) {
-            config.put("security.protocol", "SASL_PLAINTEXT");
+        Map<String, Object> config = new HashMap<>(Map.of("bootstrap.servers", args[0], "security.protocol", args[1]));
+        if (!args[4].isEmpty()) {
+            config.put("ssl.truststore.type", "PEM");
+            config.put("ssl.truststore.location", args[4]);
+        }
+        if (!args[2].isEmpty()) {
             config.put("sasl.mechanism", "PLAIN");
             config.put("sasl.jaas.config", "org.apache.kafka.common.security.plain.PlainLoginModule required"
-                    + " username=\"" + args[1] + "\" password=\"" + args[2] + "\";");
+                    + " username=\"" + args[2] + "\" password=\"" + args[3] + "\";");
         }
-        if (args.length == 3) {
+        if (args.length == 5) {
             produce(config);
         } else {
-            consume(config, args[3], args[4]);
+            consume(config, args[5], args[6]);
         }
     }
 

@@ -1,13 +1,15 @@
 // The driver of KafkaJS. ../doc.go describes its arguments and its protocol.
+const fs = require('node:fs')
 const readline = require('node:readline')
 const { Kafka } = require('kafkajs')
 
 const print = console.log
 console.log = console.info = console.error // KafkaJS logs with these
 
-const [bootstrap, username, password, groupId, topic] = process.argv.slice(2)
+const [bootstrap, , username, password, ca, groupId, topic] = process.argv.slice(2)
 const sasl = username ? { mechanism: 'plain', username, password } : undefined
-const kafka = new Kafka({ brokers: bootstrap.split(','), sasl })
+const ssl = ca ? { ca: fs.readFileSync(ca) } : undefined
+const kafka = new Kafka({ brokers: bootstrap.split(','), sasl, ssl })
 
 const decode = hex => (hex ? Buffer.from(hex, 'hex') : null)
 const encode = bytes => bytes?.toString('hex') ?? ''

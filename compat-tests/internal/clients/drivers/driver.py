@@ -2,6 +2,7 @@
 
 import asyncio
 import queue
+import ssl
 import sys
 import threading
 import time
@@ -13,15 +14,17 @@ from typing import Any
 Pair = tuple[bytes | None, bytes | None]
 Record = tuple[int, int, bytes | None, bytes | None]
 
-library, bootstrap, user, password, *subscription = sys.argv[1:]
+library, bootstrap, protocol, user, password, ca, *subscription = sys.argv[1:]
 
 
 class _ConfluentKafka:
     def __init__(self) -> None:
         self.module = import_module("confluent_kafka")
-        config = {"bootstrap.servers": bootstrap}
+        config = {"bootstrap.servers": bootstrap, "security.protocol": protocol}
+        if ca:
+            config |= {"ssl.ca.location": ca}
         if user:
-            config |= {"security.protocol": "SASL_PLAINTEXT", "sasl.mechanism": "PLAIN"}
+            config |= {"sasl.mechanism": "PLAIN"}
             config |= {"sasl.username": user, "sasl.password": password}
         if subscription:
             self.client = self.consumer(config | {"group.id": subscription[0]})
@@ -81,8 +84,11 @@ class _ConfluentKafkaShare(_ConfluentKafka):
 def _keyword_config() -> dict[str, Any]:
     """Return the configs of kafka-python and aiokafka."""
     config: dict[str, Any] = {"bootstrap_servers": bootstrap.split(",")}
+    config |= {"security_protocol": protocol}
+    if ca:
+        config |= {"ssl_context": ssl.create_default_context(cafile=ca)}
     if user:
-        config |= {"security_protocol": "SASL_PLAINTEXT", "sasl_mechanism": "PLAIN"}
+        config |= {"sasl_mechanism": "PLAIN"}
         config |= {"sasl_plain_username": user, "sasl_plain_password": password}
     if subscription:
         config |= {"group_id": subscription[0], "auto_offset_reset": "earliest"}
