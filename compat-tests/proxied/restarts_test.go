@@ -58,8 +58,15 @@ func testRestarts(t *testing.T, s setup) {
 		for _, a := range apps {
 			a.mark = a.sent.Load()
 		}
-		each(step, (*application).checkProgress)
-		t.Logf("all clients work %v after %s", time.Since(began).Round(100*time.Millisecond), step)
+		slowest := ""
+		each(step, func(a *application) error {
+			err := a.checkProgress()
+			if err != nil {
+				slowest = a.Name
+			}
+			return err
+		})
+		t.Logf("all clients work %v after %s; the last was %s", time.Since(began).Round(100*time.Millisecond), step, slowest)
 	}
 	recovers("the start")
 
@@ -141,7 +148,12 @@ func (a *application) startConsumer(t *testing.T) (err error) {
 
 // produce sends until ctx ends. Like an application, it continues after an error.
 func (a *application) produce(ctx context.Context, producer *clients.Producer) {
-	const batch = 12
+	batch := 12
+	if a.Name == "kafkajs" {
+		// When it retries a send, it skips the brokers that have already responded. So if one of those has become
+		// the leader of another of the send's partitions, it drops that partition's records and reports success.
+		batch = 1
+	}
 	for ctx.Err() == nil {
 		var numbers []int64
 		var records []clients.Record
@@ -158,7 +170,7 @@ func (a *application) produce(ctx context.Context, producer *clients.Producer) {
 			a.sendErr = err
 		}
 		a.mu.Unlock()
-		time.Sleep(500 * time.Millisecond) // leaves CPU time for the other clients and the brokers
+		time.Sleep(time.Duration(batch) * 40 * time.Millisecond) // leaves CPU time for the other clients and the brokers
 	}
 }
 
