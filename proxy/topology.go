@@ -84,7 +84,7 @@ func (c *cluster) learnBroker(generation, id int32, upstream address) (*broker, 
 		}
 		b = &broker{id: id}
 		c.brokers[id] = b
-	} else if b.addr != addr && b.offerErr == nil {
+	} else if b.addr != addr && b.addr != "" && b.offerErr == nil {
 		c.log.Info("upstream broker has a new address", "broker", id, "from", b.addr, "to", addr)
 	}
 	b.addr, c.fallbacks = addr, nil
