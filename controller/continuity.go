@@ -21,6 +21,9 @@ import (
 //
 // keepContinuity applies them to the records of every decision. A cluster that expects resets stores what it
 // removes from the start, but behaves as Kafka until its first reset.
+//
+// Differs from Kafka: after a reset, new partitions start above all earlier leader epochs instead of at 0, and a
+// topic gets the id that its name had before the reset.
 
 // ResetConfig is the private type of the resources that store this state. The resource without a name is the
 // cluster, and the others are named by topic. Like VoteConfig, it needs no feature.

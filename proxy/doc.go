@@ -7,7 +7,8 @@
 // A forwarder, declared in conn.go, carries requests to brokers and responses back: direct.go if
 // clients connect to each broker, and router.go if all brokers share one address. If topics live in
 // several clusters, routes_router.go has a router for each of them. source.go forwards bytes
-// without copying them, and addresses.go rewrites responses. switch.go moves clients to another
-// upstream cluster, and lifetimes.go ends connections between two requests. budget.go and
-// connection_budget.go divide the process's memory and descriptors.
+// without copying them, and addresses.go rewrites responses. topology.go owns what is known of the
+// upstream's brokers. switch.go moves clients to another upstream cluster, and lifetimes.go ends
+// connections between two requests. budget.go and connection_budget.go divide the process's memory
+// and descriptors.
 package proxy

@@ -25,6 +25,11 @@
 //
 // Any other sender may be an administrator, who can commit anything.
 //
+// # Faults (clients.go)
+//
+// A client that an injected fault has hit may have no connection during the reset. It keeps its members and
+// positions for a moment.
+//
 // # Assignments (assignments.go)
 //
 // The leader of a classic group from before the reset must rejoin if a topic now has another number of
