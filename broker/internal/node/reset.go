@@ -131,7 +131,9 @@ func (n *Node) resetGroups(ctx context.Context, all []*Node, allMembers bool) er
 		connected = api.ConnectedMembers(servers)
 	}
 	done.FaultsSince = n.serving.api.Now().Add(-group.ReconnectMs * time.Millisecond)
-	wasCut := func(groupID, member string) bool { return n.cfg.Stale.IsReconnecting(groupID, member, done.FaultsSince) }
+	wasCut := func(groupID, member string) bool {
+		return n.cfg.Stale.IsReconnecting(groupID, member, done.FaultsSince)
+	}
 	shareGroups := coordinators.SurvivingShares{}
 	for _, x := range all {
 		if err := x.serving.groups.DropMembers(ctx, connected, wasCut); err != nil {

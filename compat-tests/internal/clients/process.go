@@ -69,7 +69,7 @@ func (p *process) kill() { _ = p.cmd.Process.Kill() } // fails only if the proce
 
 // log returns the end of the standard error, as the suffix of a message.
 func (p *process) log() string {
-	text, _ := os.ReadFile(p.logFile) // the test may have ended
+	text, _ := os.ReadFile(p.logFile)                                                           // the test may have ended
 	text = bytes.TrimPrefix(text, []byte("% Reading configuration from file "+os.DevNull+"\n")) // from every kcat
 	if len(text) == 0 {
 		return ""
