@@ -42,7 +42,7 @@ UNRACED_FILES := grep -rlE --include='*_test.go' 'if .*RaceEnabled' .
 UNRACED    := $(UNRACED_FILES) | xargs awk '/^func /{split($$2, name, "(")} /if .*RaceEnabled/{print "^" name[1] "$$"}' | sort -u
 UNRACED_IN := $(UNRACED_FILES) | xargs dirname | sort -u
 
-.PHONY: help build install run check test stress test-long test-race test-serial test-virtual test-clients test-roundtrip test-differential test-faults soak compat bench image arm64 platforms dist fuzz gofmt golangci vet lint alerts kubernetes clean
+.PHONY: help build install run check test stress test-long test-race test-serial test-virtual test-clients test-roundtrip test-reset test-differential test-faults soak compat bench image arm64 platforms dist fuzz gofmt golangci vet lint alerts kubernetes clean
 
 help:
 	@echo 'make build    bin/weir, a static binary'
@@ -156,6 +156,10 @@ test-clients: build
 # With -short, the table of clients has four rows.
 test-roundtrip: build
 	$(COMPAT_TEST) -short -timeout 20m ./roundtrip
+
+# The generated suites, only with franz-go and its share consumer.
+test-reset: build
+	$(COMPAT_TEST) -short -timeout 20m -run '^TestSuites$$/^franz-go' ./reset
 
 test-differential: build
 	$(COMPAT_TEST) -timeout 20m ./differential
