@@ -77,21 +77,25 @@ func TestWatchEndsWithinAMinute(t *testing.T) {
 }
 
 // slowKeys accepts the password "right" and tokens of the key "known". Other tokens wait for the issuer's keys.
-type slowKeys struct{ oneUser }
+type slowKeys struct {
+	oneUser
+	fetchKeys func()
+}
 
 func (u *slowKeys) Authenticate(ctx context.Context, c Credentials) (*Caller, error) {
 	if strings.HasPrefix(c.Token, "known.") {
 		return &Caller{Principal: "User:a"}, nil
 	}
 	if c.Token != "" {
-		time.Sleep(time.Second) // virtual time
+		u.fetchKeys()
 	}
 	return u.oneUser.Authenticate(ctx, c)
 }
 
 func TestUnknownKeysDoNotDelayValidCallers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		g := NewGate(GateConfig{Authenticator: &slowKeys{}})
+		fetchKeys := func() { time.Sleep(time.Second) } // virtual time, in which the issuer responds
+		g := NewGate(GateConfig{Authenticator: &slowKeys{fetchKeys: fetchKeys}})
 		if _, err := g.Authenticate(t.Context(), Credentials{Token: "known.first"}); err != nil {
 			t.Fatal(err)
 		}

@@ -103,7 +103,9 @@ func TestRemovedPartitionAfterARestart(t *testing.T) {
 	Reset(t, b)
 	kafka := Control(t, b)
 	kafka.CreateTopic(Topic{Name: "a", Partitions: 1})
-	leader.commit(0)
+	if got := leader.commit(0); got != protocol.None { // with an offset, the group needs no Fetch for its position
+		t.Fatal(got)
+	}
 	ctx, cancel := context.WithTimeout(t.Context(), 200*time.Millisecond) // the wait must not succeed
 	defer cancel()
 	if _, err := kafka.API.WaitPositions(ctx, "g", 1); err == nil {

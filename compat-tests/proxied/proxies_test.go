@@ -3,7 +3,6 @@ package proxied
 import (
 	"fmt"
 	"io"
-	"math/rand/v2"
 	"net"
 	"os"
 	"os/exec"
@@ -160,12 +159,15 @@ func (v *service) balance(l net.Listener, offset int) {
 	}
 }
 
+// blocksTried keeps a block from being chosen again while its proxy is down.
+var blocksTried atomic.Int32
+
 // listenOnBlock listens on consecutive ports until the test ends. They are below those of the brokers
 // and of outgoing connections, which could take them while a proxy is down.
 func listenOnBlock(t *testing.T) (first int, block []net.Listener) {
 	t.Helper()
 	for range 1000 {
-		first, block = 10000+blockSize*rand.IntN(1500), nil
+		first, block = 10000+blockSize*((os.Getpid()*37+int(blocksTried.Add(1)))%1500), nil
 		for i := range blockSize {
 			if l, err := net.Listen("tcp", fmt.Sprintf("127.0.0.1:%d", first+i)); err == nil {
 				block = append(block, l)

@@ -85,10 +85,9 @@ func TestProduceNamesTopicWithoutRecords(t *testing.T) {
 	produce := func() {
 		*x = filter.Exchange{PeekProduce: peek}
 		chain.Begin(x)
-		if err := x.Before(); err != nil {
-			t.Fatal(err)
+		if err := x.Before(); err != nil || x.After() != nil {
+			t.Fatalf("the filter has failed: %v", err)
 		}
-		x.After()
 	}
 	if produce(); !strings.Contains(b.String(), `"topics":["orders"],"more_topics":true`) {
 		t.Error(b.String())
