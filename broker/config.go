@@ -14,6 +14,7 @@ import (
 	"weir/config"
 	"weir/controller/raft"
 	"weir/internal/budget"
+	"weir/protocol"
 	"weir/wal/vfs"
 )
 
@@ -35,6 +36,8 @@ type Config struct {
 	SchemaRegistryUser string
 	// SchemaRegistryTransport sends the requests to that registry. Nil connects to its URLs.
 	SchemaRegistryTransport http.RoundTripper
+	// SchemaRegistryReport tells Weir's commands where they reach that registry.
+	SchemaRegistryReport protocol.RegistryReport
 
 	// The clock, random numbers and network of the broker. Nil stands for the real ones.
 	Now    func() time.Time
@@ -102,5 +105,6 @@ func (c Config) forNode() node.Config {
 		SchemaRegistry: c.SchemaRegistry, SchemaRegistryUser: c.SchemaRegistryUser, Now: c.Now, Rand: c.Rand,
 		Dial: c.Dial, Listen: c.Listen, ListenPacket: c.ListenPacket, FS: c.FS, MetadataFS: c.MetadataFS,
 		SchemaRegistryTransport: c.SchemaRegistryTransport, CatchUp: c.catchUp, Budget: c.budget, Witness: c.witness,
+		SchemaRegistryReport: c.SchemaRegistryReport,
 	}
 }

@@ -19,6 +19,7 @@ const (
 	NodeUsersTag    = 5000       // the users of the nodes: see SetNodeUsers
 	ReachTag        = 10_003     // a reach.Report; in a response, the ids of the brokers to confirm
 	RecoveryTag     = 10_004     // the ends of recovered partitions; in DescribeCluster, a LastRecovery
+	RegistryTag     = 10_005     // a RegistryReport; empty in a request, where it asks for one
 	ScrubTag        = 10_001     // starts a scrub, and reports damaged logs: see internal/scrub
 	SicknessTag     = 10_001     // a controller.Sickness
 	SurveyTag       = 10_000     // the health of all nodes: see broker/status
@@ -73,6 +74,7 @@ var PrivateTags = []PrivateTag{
 	{Number: ReachTag, Key: kmsg.BrokerHeartbeat, Reads: ReachesNodes, Changes: ReachesAllTopics, NodesOnly: true},
 	{Number: RecoveryTag, Key: kmsg.AlterPartition, Reads: ReachesNothing, Changes: ReachesAllTopics, NodesOnly: true},
 	{Number: RecoveryTag, Key: kmsg.DescribeCluster, Reads: ReachesNodes, Changes: ReachesNothing},
+	{Number: RegistryTag, Key: kmsg.DescribeCluster, Reads: ReachesNodes, Changes: ReachesNothing},
 	{Number: ScrubTag, Key: kmsg.DescribeLogDirs, Reads: ReachesAllTopics, Changes: ReachesAllTopics},
 	{Number: SicknessTag, Key: kmsg.BrokerHeartbeat, Reads: ReachesNothing, Changes: ReachesAllTopics, NodesOnly: true},
 	{Number: SurveyTag, Key: kmsg.DescribeQuorum, Reads: ReachesNodes, Changes: ReachesNothing},

@@ -7,6 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/tagged"
 	"weir/protocol"
 )
 
@@ -110,6 +111,10 @@ func rewriteShareAcknowledge(addrs clientAddresses, r *kmsg.ShareAcknowledgeResp
 // rewriteDescribeCluster rewrites brokers. Controllers get the bootstrap address, as clients cannot
 // reach them.
 func rewriteDescribeCluster(addrs clientAddresses, r *kmsg.DescribeClusterResponse) {
+	// The proxy does not forward HTTP, and its filters may give topics other names than the registry knows.
+	if tagged.Has(&r.UnknownTags, protocol.RegistryTag) {
+		r.UnknownTags.Set(protocol.RegistryTag, nil)
+	}
 	const controllers = 2 // the endpoint type
 	if r.EndpointType == controllers {
 		for i := range r.Brokers {

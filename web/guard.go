@@ -6,6 +6,8 @@ import (
 	"net/netip"
 	"net/url"
 	"strings"
+
+	"weir/internal/weburl"
 )
 
 // guard refuses requests that a foreign web page makes through the browser of a user who can reach
@@ -68,6 +70,4 @@ func isAddress(host string) bool {
 }
 
 // IsLoopback reports whether only this machine can reach a host.
-func IsLoopback(host string) bool {
-	return strings.EqualFold(host, "localhost") || net.ParseIP(host).IsLoopback()
-}
+func IsLoopback(host string) bool { return weburl.IsLoopback(host) }

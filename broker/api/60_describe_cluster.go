@@ -73,6 +73,11 @@ func describeCluster(s *Server, c *Call, q *kmsg.DescribeClusterRequest) (Respon
 	if tagged.Has(&q.UnknownTags, protocol.RecoveryTag) {
 		tagged.SetJSON(&resp.UnknownTags, protocol.RecoveryTag, s.Image().LastRecovery())
 	}
+	if tagged.Has(&q.UnknownTags, protocol.RegistryTag) {
+		report := s.Registry
+		report.Broker, report.IsUnused = s.NodeID, report.Topic != "" && s.Image().Topic(report.Topic) == nil
+		tagged.SetJSON(&resp.UnknownTags, protocol.RegistryTag, report)
+	}
 	known := nodes(s.Image(), c.Session.ListenerName, q.IncludeFencedBrokers)
 	for _, n := range known {
 		b := kmsg.NewDescribeClusterResponseBroker()

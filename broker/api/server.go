@@ -82,6 +82,8 @@ type Server struct {
 
 	// Schemas knows the schema ids in records; nil if there is no schema registry.
 	Schemas SchemaRegistry
+	// Registry is the schema registry in this process, for clients that look for one.
+	Registry protocol.RegistryReport
 
 	Now   func() time.Time
 	NewID func() protocol.UUID // returns a random id

@@ -120,13 +120,14 @@ func (r *brokerRegistry) listen(s *config.Static, now *running, environ []string
 // ownRegistryURL stands for the registry of this process in clients whose transport is in memory.
 const ownRegistryURL = "http://built-in-registry.invalid"
 
-// offerTo lets the broker read all schemas, to validate records.
+// offerTo lets the broker read all schemas, and tell clients where the registry is.
 func (r *brokerRegistry) offerTo(c *broker.Config) {
 	if r.Server == nil {
 		return
 	}
 	reads := func(op acl.Operation, _ acl.Resource, _ string) bool { return op == acl.Read || op == acl.Describe }
 	c.SchemaRegistry, c.SchemaRegistryTransport = []string{ownRegistryURL}, r.Transport(&web.Caller{Allows: reads})
+	c.SchemaRegistryReport = r.Report()
 }
 
 // registryClientConfigs returns the configs with which the console and the REST proxy reach another

@@ -211,8 +211,7 @@ func checkSchemaFlags(c *cobra.Command, s *commands.Schemas) error {
 
 // addRegistry adds the flags with which a command converts records by their schemas.
 func (f *shortFlags) addRegistry(c *cobra.Command, s *commands.Schemas, name, usage string) {
-	c.Flags().BoolVar(&s.UseSchemas, name, false, usage+", with the schema registry at schema.registry.url in the "+
-		"--command-config file")
+	c.Flags().BoolVar(&s.UseSchemas, name, false, usage+", with the configured schema registry, or else the broker's")
 	c.Flags().StringVar(&s.URLs, "schema-registry", "", "like --"+name+", with the registry at this `URL`")
 }
 

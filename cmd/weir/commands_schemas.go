@@ -19,11 +19,13 @@ type schemasFlags struct {
 
 func (f *schemasFlags) run(command func(context.Context, *commands.Subjects) error) error {
 	f.findRegistry(&f.registry)
-	s, err := commands.OpenSubjects(f.options(), f.streams(), f.registry)
-	if err != nil {
-		return err
-	}
-	err = interruptible(func(ctx context.Context) error { return command(ctx, s) })
+	err := interruptible(func(ctx context.Context) error {
+		s, err := commands.OpenSubjects(ctx, f.options(), f.streams(), f.registry)
+		if err != nil {
+			return err
+		}
+		return command(ctx, s)
+	})
 	if errors.Is(err, commands.ErrIncompatible) {
 		return exitIncompatible
 	}
@@ -37,8 +39,10 @@ func schemasCommand(p process) *cobra.Command {
 		Use:   "schemas [subject]",
 		Short: "List, show, check and register schemas",
 		Long: `List the subjects of a schema registry, or print a subject's schema. The registry is that of
---schema-registry, WEIR_SCHEMA_REGISTRY_URL, or schema.registry.url in the --command-config file.`,
-		Example: `  weir schemas --schema-registry http://registry:8081
+--schema-registry, WEIR_SCHEMA_REGISTRY_URL, or schema.registry.url in the --command-config file, or
+else the one that the broker serves.`,
+		Example: `  weir schemas
+  weir schemas --schema-registry http://registry:8081
   weir schemas orders-value --version 2
   weir schemas check orders-value order.avsc
   weir schemas register orders-value order.proto --reference money.proto=money`,
@@ -48,7 +52,6 @@ func schemasCommand(p process) *cobra.Command {
 		},
 	}
 	f.add(c)
-	c.Flag("bootstrap-server").Hidden = true // for scripts that pass it to every command
 	c.PersistentFlags().Var(filled{&f.registry.URLs}, "schema-registry", "the `URL` of the schema registry")
 	c.Flags().Var(filled{&version}, "version", "print this `version` instead of the latest")
 	c.AddCommand(

@@ -2,6 +2,7 @@ package weburl
 
 import (
 	"errors"
+	"net"
 	"net/url"
 	"strconv"
 	"strings"
@@ -39,4 +40,9 @@ func CheckHost(u *url.URL) error {
 		}
 	}
 	return nil
+}
+
+// IsLoopback reports whether only this machine can reach a host.
+func IsLoopback(host string) bool {
+	return strings.EqualFold(host, "localhost") || net.ParseIP(host).IsLoopback()
 }

@@ -62,6 +62,13 @@ func (c *Client) ListSubjects(ctx context.Context, withDeleted bool) ([]Version,
 	return active, nil
 }
 
+// SubjectNames returns the subjects that begin with a prefix; some registries return all. It omits those
+// that the user may not see, so unlike a request for one subject, it is never denied.
+func (c *Client) SubjectNames(ctx context.Context, prefix string) (names []string, err error) {
+	err = c.get(ctx, "/subjects?subjectPrefix="+url.QueryEscape(prefix), &names)
+	return names, err
+}
+
 // listEach is for registries without GET /schemas. It needs a request for each subject.
 func (c *Client) listEach(ctx context.Context) (all []Version, err error) {
 	var subjects []string

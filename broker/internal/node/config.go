@@ -31,6 +31,7 @@ type Config struct {
 	SchemaRegistry          []string
 	SchemaRegistryUser      string
 	SchemaRegistryTransport http.RoundTripper
+	SchemaRegistryReport    protocol.RegistryReport
 	Now                     func() time.Time
 	Rand                    func(b []byte)
 	Dial                    func(ctx context.Context, network, address string) (net.Conn, error)

@@ -134,6 +134,7 @@ func (sv *serving) newAPI() *api.Server {
 		}),
 		Observer:       sv.newObserver(),
 		Schemas:        openSchemaRegistry(sv.settings, &sv.cfg, sv.log),
+		Registry:       sv.cfg.SchemaRegistryReport,
 		Stale:          sv.cfg.Stale,
 		Now:            sv.cfg.Now,
 		Log:            sv.loggers.Logger(logging.Requests),

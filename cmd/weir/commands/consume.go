@@ -43,7 +43,7 @@ func Consume(ctx context.Context, o Options, s Streams, what Reading) error {
 	if r.toTerminal && what.Where == "" && what.Until.IsZero() {
 		r.out = nil // the records themselves show the progress
 	}
-	if r.matcher, err = c.newMatcher(what.Topic, Filter{what.Where, what.Schemas}); err != nil {
+	if r.matcher, err = c.newMatcher(ctx, what.Topic, Filter{what.Where, what.Schemas}); err != nil {
 		return err
 	}
 	r.decoder = decoder{ctx: ctx, codec: r.matcher.codec, readable: what.Readable, told: map[string]bool{},

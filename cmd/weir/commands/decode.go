@@ -23,13 +23,13 @@ type matcher struct {
 	codec  records.Codec
 }
 
-func (s *Session) newMatcher(topic string, f Filter) (m *matcher, err error) {
+func (s *Session) newMatcher(ctx context.Context, topic string, f Filter) (m *matcher, err error) {
 	m = &matcher{}
 	if m.filter, err = where.Parse(f.Where); err != nil {
 		return nil, fmt.Errorf("--where: %w", err)
 	}
 	if m.filter != nil || f.UseSchemas {
-		m.codec, err = newCodec(topic, f.Schemas, s.settings, s.Err)
+		m.codec, err = s.newCodec(ctx, topic, f.Schemas)
 	}
 	return m, err
 }

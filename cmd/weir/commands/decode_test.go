@@ -134,7 +134,7 @@ func TestEncode(t *testing.T) {
 
 func TestWrongRegistry(t *testing.T) {
 	for url, want := range map[string]string{"": "no schema registry is configured", "registry:8081": "use a URL such as"} {
-		if _, err := newCodec("t", Schemas{UseSchemas: true, URLs: url}, nil, nil); err == nil || !strings.Contains(err.Error(), want) {
+		if _, err := connectRegistry(Schemas{URLs: url}, nil, nil); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: got the error %v, want %s", url, err, want)
 		}
 	}

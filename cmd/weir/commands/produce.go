@@ -73,7 +73,7 @@ func ProduceLines(ctx context.Context, o Options, s Streams, what Writing) error
 		return err
 	}
 	defer p.alone.Close()
-	if err := p.prepareSchemas(); err != nil {
+	if err := p.prepareSchemas(ctx); err != nil {
 		return err
 	}
 	topic, err := c.find(ctx, what.Topic)
@@ -93,7 +93,7 @@ func ProduceLines(ctx context.Context, o Options, s Streams, what Writing) error
 }
 
 // prepareSchemas tells the parser how to encode keys and values.
-func (p *producer) prepareSchemas() (err error) {
+func (p *producer) prepareSchemas(ctx context.Context) (err error) {
 	w := &p.what
 	if !w.UseSchemas {
 		return nil
@@ -102,7 +102,7 @@ func (p *producer) prepareSchemas() (err error) {
 	p.parser = jsonline.Parser{EncodeAll: true, Readable: w.Readable, IDIn: w.IDIn,
 		Key:   jsonline.Choice{Subject: key.Subject, Message: key.Message},
 		Value: jsonline.Choice{Subject: value.Subject, Message: value.Message}}
-	p.parser.Codec, err = newCodec(w.Topic, w.Schemas, p.settings, p.Err)
+	p.parser.Codec, err = p.newCodec(ctx, w.Topic, w.Schemas)
 	return err
 }
 

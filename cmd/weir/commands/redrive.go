@@ -33,7 +33,7 @@ func (s *Session) Redrive(ctx context.Context, source, to string, filter Filter)
 
 // RedriveWith is Redrive without some of its checks.
 func (s *Session) RedriveWith(ctx context.Context, source, to string, filter Filter, o RedriveOverrides) error {
-	m, err := s.newMatcher(source, filter)
+	m, err := s.newMatcher(ctx, source, filter)
 	if err != nil {
 		return err
 	}

@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"slices"
 	"strconv"
@@ -13,20 +14,27 @@ import (
 	"weir/registry/remote"
 )
 
-// Subjects runs the commands for a schema registry, which need no broker.
+// Subjects runs the commands for a schema registry, which need a broker only to find it.
 type Subjects struct {
 	registry *remote.Client
 	output   *Session // without a connection
 }
 
-// OpenSubjects returns a client of the configured registry.
-func OpenSubjects(o Options, std Streams, from Schemas) (*Subjects, error) {
+// OpenSubjects returns a client of the configured registry, or else of the cluster's.
+func OpenSubjects(ctx context.Context, o Options, std Streams, from Schemas) (*Subjects, error) {
 	p, err := loadConfigs(o, std)
 	if err != nil {
 		return nil, err
 	}
-	from.UseSchemas = true
 	registry, err := connectRegistry(from, p, std.Err)
+	if errors.Is(err, errNoRegistry) {
+		var s *Session
+		if s, err = connectWith(ctx, o, std, p); err != nil {
+			return nil, fmt.Errorf("%w\n%w", errNoRegistry, err)
+		}
+		defer s.Close()
+		registry, err = s.discoverRegistry(ctx)
+	}
 	if err != nil {
 		return nil, err
 	}

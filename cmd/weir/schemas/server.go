@@ -2,6 +2,7 @@ package schemas
 
 import (
 	"context"
+	"crypto/rand"
 	"crypto/tls"
 	"errors"
 	"fmt"
@@ -55,11 +56,13 @@ type Server struct {
 	Config
 	http  *web.Server
 	topic *topic
+
+	instance string // see protocol.RegistryReport
 }
 
 // Listen opens the HTTP listeners of a registry.
 func Listen(c Config) (*Server, error) {
-	s := &Server{Config: c}
+	s := &Server{Config: c, instance: rand.Text()}
 	if _, valid := schema.ParseLevel(c.Settings.Level); !valid && c.Settings.Level != "" {
 		return nil, fmt.Errorf("schema.compatibility.level=%s: must be none, backward, forward, full, "+
 			"backward_transitive, forward_transitive or full_transitive", c.Settings.Level)
@@ -77,7 +80,9 @@ func Listen(c Config) (*Server, error) {
 		Pattern: "/",
 		Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			<-listening
-			api().ServeHTTP(w, s.authenticate(w, r))
+			if !s.serveInstance(w, r) {
+				api().ServeHTTP(w, s.authenticate(w, r))
+			}
 		}),
 	}})
 	return s, err
