@@ -22,7 +22,11 @@ func (s *Server) onOffsetListed(c *Call, topic string, timestamp int64, r *kmsg.
 		if len(r.OldStyleOffsets) > 0 {
 			offset = &r.OldStyleOffsets[0]
 		}
-		*offset = s.Stale.Listed(h.tracked, stale.Partition{Topic: topic, Index: r.Partition}, timestamp == latestTimestamp, *offset, c.Received)
+		id := stale.Partition{Topic: topic, Index: r.Partition}
+		if timestamp >= 0 {
+			*offset = s.Stale.ListedByTime(h.tracked, id, *offset, c.Received)
+		}
+		*offset = s.Stale.Listed(h.tracked, id, timestamp == latestTimestamp, *offset, c.Received)
 	}
 	if h.observed != nil {
 		latest := int64(-1)

@@ -9,7 +9,8 @@
 // A Fetch is stale if it continues where its connection stopped in the old log, or where its client id
 // stopped on a connection that it has left. It gets OFFSET_OUT_OF_RANGE. If its consumer then asks for the
 // latest offset within lookupWithin, it gets the log's end as of the reset, and so skips no later record.
-// So does a member from before the reset that has just rejoined, and finds no committed offset.
+// So does a member from before the reset that has just rejoined, and finds no committed offset. A lookup by
+// time that follows the error returns the start of the new log.
 // Until its next Fetch, such a consumer cannot seek to its old position or into its last response.
 //
 // # Commits (commits.go)

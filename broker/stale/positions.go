@@ -18,6 +18,7 @@ type position struct {
 	fetched   int64 // the generation of its last Fetch that was not stale
 	isStale   bool
 	told      time.Time // when it got OFFSET_OUT_OF_RANGE, until the lookup that follows
+	rejected  time.Time // the same, until it fetches the new log
 	allowed   int64     // an offset of the new log that its consumer has looked up
 	use       use
 	before    oldUse // at the last reset that it has noticed, or has yet to notice
@@ -82,16 +83,18 @@ func (t *Tracker) Fetch(c *Conn, id Partition, offset int64, now time.Time) (isS
 		} else if mayBeStale {
 			h.inherit(p, id, offset)
 		}
+	} else if mayBeStale && !p.covers(offset) && offset != p.allowed { // it may have returned to a former leader
+		h.inherit(p, id, offset)
 	}
 	if mayBeStale && offset > h.Unchanged && offset != p.allowed && p.covers(offset) {
-		p.told = now
+		p.told, p.rejected = now, now
 		return true
 	}
 	if isNew || p.isStale || offset < p.low || offset > p.high {
 		t.recentOf(c, id).start(p, offset, now)
 	}
 	p.setStale(false)
-	p.low, p.high, p.told = offset, offset, time.Time{}
+	p.low, p.high, p.told, p.rejected = offset, offset, time.Time{}, time.Time{}
 	if h != nil {
 		h.deliver(c.client, offset)
 		if r := h.reader(c.client); p.fetched != t.Generation() && len(r.current) < maxReaders {
@@ -131,14 +134,14 @@ func (t *Tracker) Fenced(c *Conn, id Partition, offset int64, epoch int32) {
 	}
 }
 
-// inherit makes a connection's first position stale if it was stale on its consumer's previous connection.
+// inherit makes a connection's position stale if it was stale on the connection that its consumer has used since.
 func (h *history) inherit(p *position, id Partition, offset int64) {
 	r := h.reader(p.conn.client)
 	if offset == r.lookedUp || offset <= h.Unchanged {
 		return
 	}
 	for _, old := range r.old {
-		if old.covers(offset) && p.conn.succeeds(old.conn) && offset != r.delivered {
+		if old.covers(offset) && old.fetched >= p.fetched && p.conn.succeeds(old.conn) && offset != r.delivered {
 			old.forget(id)
 			p.low, p.high, p.before = old.low, old.high, old.before
 			h.markStale(p)
@@ -169,8 +172,30 @@ func (t *Tracker) OutOfRange(c *Conn, id Partition, now time.Time) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if p := c.positions[id]; p != nil {
-		p.told = now
+		p.told, p.rejected = now, now
 	}
+}
+
+// mayLookUpFor reports whether a lookup may come from a position's consumer. Some clients look up offsets on a
+// connection that does not fetch.
+func (t *Tracker) mayLookUpFor(c *Conn, id Partition, p *position) bool {
+	own := c.positions[id]
+	return p == own || own == nil && !p.conn.hasListed && (t.isOld(c) || p.conn.isOpen())
+}
+
+// ListedByTime returns the offset to respond with to a lookup by time, before Listed. franz-go replaces a stale
+// position by going back a while from its last record. It gets the start of the new log, because the fixtures'
+// records can be older than that.
+func (t *Tracker) ListedByTime(c *Conn, id Partition, offset int64, now time.Time) int64 {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	h := t.logs[id]
+	if h != nil && slices.ContainsFunc(h.reader(c.client).old, func(p *position) bool {
+		return p.isStale && now.Sub(p.rejected) < lookupWithin && t.mayLookUpFor(c, id, p)
+	}) {
+		return h.Unchanged
+	}
+	return offset
 }
 
 // Listed records a result of ListOffsets, and returns the offset to respond with. A consumer that replaces a
@@ -194,9 +219,7 @@ func (t *Tracker) Listed(c *Conn, id Partition, isLatest bool, offset int64, now
 	r := h.reader(c.client)
 	own := c.positions[id]
 	for _, p := range r.old {
-		// Some clients look up offsets on a connection that does not fetch.
-		mayBeOwn := p == own || own == nil && !p.conn.hasListed && (t.isOld(c) || p.conn.isOpen())
-		if p.isStale && mayBeOwn && now.Sub(p.told) < lookupWithin {
+		if p.isStale && t.mayLookUpFor(c, id, p) && now.Sub(p.told) < lookupWithin {
 			if isLatest {
 				offset = min(offset, h.NewEnd)
 			}

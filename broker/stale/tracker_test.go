@@ -60,6 +60,8 @@ func play(t *testing.T, story string) {
 			tracker.Fenced(c, id, n[0], int32(n[1]))
 		case "latest":
 			got = tracker.Listed(c, id, true, n[0], now) != n[0]
+		case "time": // the offset of the first record after a time
+			got = tracker.ListedByTime(c, id, n[0], now) != n[0]
 		case "committed": // the offset of g, or of the group after the colon
 			tracker.Committed(c, cmp.Or(member, "g"), id, n[0], now)
 		case "fault":
@@ -96,6 +98,8 @@ func TestStories(t *testing.T) {
 		"member of another topic":       "a0 join:m; a1 fetch 1 3; a1 close; reset; a2 fetch 1",
 		"leader moves":                  "a1 fetch 0 3; reset; a2' fetch 3!",
 		"leader moves back":             "a1 fetch 0 3; a2' fetch 3; reset; a2' fetch 0 3; a1 fetch 3",
+		"returns to a former leader":    "a1 fetch 0 3; a2' fetch 3 5; reset; a1 fetch 5!; a1 fetch 0",
+		"goes back in time":             "a1 fetch 0 3; reset; a2 time 2; a1 fetch 3!; b1 time 2; a2 latest 5!; a2 time 2!; a1 fetch 0; a2 time 2",
 		"reconnect in the new log":      "a1 fetch 0 3; reset; a1 close; a2 fetch 0 5; a2 close; a3 fetch 2",
 		"namesake has read the new log": "a1 fetch 0 3; reset; a2 fetch 0 3; a2 close; a1 fetch 3!",
 		"old epoch":                     "reset; a1 fenced 3 0; a1 fetch 3!",
