@@ -7,7 +7,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
-	"log/slog"
 	"os"
 	"reflect"
 	"regexp"
@@ -19,6 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/broker/brokertest"
+	"weir/client"
 	"weir/console"
 	"weir/internal/httproute"
 	"weir/internal/testenv"
@@ -67,10 +67,8 @@ func readAccessRows() (rows []accessRow) {
 
 // registeredRoutes returns all routes and tags, as accessRow.String names them.
 func registeredRoutes(t *testing.T, proxy httproute.Router) (all []string) {
-	s := static(t, "control.enable=true", "http.pprof.enable=true")
-	now := newRunning(t, s)
-	now.store(brokertest.Start(t))
-	pages := must(console.New(must(now.consoleSetup(s, nil))))
+	embedded := listenForServices(t, io.Discard, "control.enable=true", "http.pprof.enable=true")
+	pages := must(console.New(console.Config{Client: client.Properties{"bootstrap.servers": brokertest.Start(t).Addr()}}))
 	defer pages.Close()
 	for service, patterns := range map[string][]string{
 		"console": pages.Routes(), "proxy": proxy.Routes(), "rest": append(v2.Routes(), v3.Routes()...),
@@ -80,8 +78,8 @@ func registeredRoutes(t *testing.T, proxy httproute.Router) (all []string) {
 			all = append(all, service+" "+p)
 		}
 	}
-	for _, p := range brokerPages(s, now, slog.New(slog.DiscardHandler)) {
-		all = append(all, "broker "+p.Pattern)
+	for _, p := range embedded.Routes() {
+		all = append(all, "broker "+p)
 	}
 	for _, tag := range protocol.PrivateTags {
 		all = append(all, fmt.Sprint("tag ", tag.Key.Name(), " ", tag.Number))

@@ -12,6 +12,7 @@ import (
 
 	"weir/broker"
 	"weir/cmd/weir/commands"
+	"weir/security/jaas"
 )
 
 func kafkaDataCommand(p process) *cobra.Command {
@@ -58,7 +59,7 @@ func removeKafkaData(flags settingFlags, yes, dryRun bool, p process) error {
 	}
 	agreed := yes
 	var removed int64
-	cfg := broker.Config{Settings: static, Logger: log, LoginFile: loginFile(p.environ)}
+	cfg := broker.Config{Settings: static, Logger: log, LoginFile: jaas.FileOfEnvironment(p.environ)}
 	err = cfg.RemoveKafkaData(func(files broker.KafkaFiles) bool {
 		for _, line := range files.Kept {
 			fmt.Fprintln(p.out, "keeping", line)

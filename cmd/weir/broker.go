@@ -15,11 +15,12 @@ import (
 	"weir/broker/callers"
 	"weir/broker/otel"
 	"weir/cmd/weir/commands"
+	"weir/cmd/weir/internal/services"
 	"weir/config"
 	"weir/container"
 	"weir/internal/memuse"
+	"weir/security/jaas"
 	"weir/tools"
-	"weir/web"
 )
 
 func brokerCommand(p process) *cobra.Command {
@@ -95,24 +96,16 @@ func runBroker(flags settingFlags, p process) (err error) {
 	defer runtime.KeepAlive(ballast())
 	limitGarbage()
 	go memuse.Watch(ctx, log)
-	now := running{started: make(chan struct{})}
-	pages, err := serveBroker(static, &now, log)
+	embedded, err := services.Listen(static, p.environ, versionText(nil), log)
 	if err != nil {
 		return err
 	}
-	defer now.entry.audit.Close()
-	defer pages.Close()
-	more, err := listenForServices(static, &now, p.environ, log)
-	if err != nil {
-		return err
-	}
-	defer more.close()
-	now.rest = more.rest.server
+	defer embedded.Close()
 	spans := otel.New(p.environ, versionText(nil), log)
 	defer spans.Close()
 	setup := broker.Config{Settings: static, Logger: log, Version: programVersion(),
-		LoginFile: loginFile(p.environ), Spans: spans, Listen: container.Listen(static)}
-	more.registry.offerTo(&setup)
+		LoginFile: jaas.FileOfEnvironment(p.environ), Spans: spans, Listen: container.Listen(static)}
+	embedded.OfferTo(&setup)
 	started, err := flags.ephemeral.startNodes(ctx, setup)
 	if err != nil {
 		if ctx.Err() != nil {
@@ -121,24 +114,23 @@ func runBroker(flags settingFlags, p process) (err error) {
 		}
 		return err
 	}
-	now.store(started.first)
-	more.start(log)
+	embedded.Start(started.first)
 	wanted.create(ctx)
 	if flags.ephemeral.on {
-		flags.ephemeral.announce(p.out, flags.ephemeral.addressesOf(static, started, pages, more), started.ready(), log)
+		flags.ephemeral.announce(p.out, flags.ephemeral.addressesOf(static, started, embedded.URLs()), started.ready(), log)
 	} else {
-		announce(p, static, started.first, pages)
+		announce(p, static, started.first, embedded.URLs())
 	}
 	forgetStartup()
-	return awaitEnd(ctx, started, more, log)
+	return awaitEnd(ctx, started, embedded, log)
 }
 
 // announce writes the ready line of a broker.
-func announce(p process, s *config.Static, b *broker.Broker, pages *web.Server) {
-	ready := strings.Join(append([]string{b.Ready()}, pages.URLs()...), ", ")
+func announce(p process, s *config.Static, b *broker.Broker, urls services.URLs) {
+	ready := strings.Join(append([]string{b.Ready()}, urls.Console...), ", ")
 	fmt.Fprintf(p.out, "ready: %s, %d ms\n", ready, time.Since(started).Milliseconds())
-	if url := controlURL(b, pages); url != nil {
-		fmt.Fprintf(p.out, "control_url: %s\n", *url)
+	for _, url := range urls.Control {
+		fmt.Fprintf(p.out, "control_url: %s\n", url)
 	}
 	asKafka := slices.Contains(p.environ, tools.StartedAsKafka)
 	if asKafka {
@@ -154,7 +146,7 @@ func announce(p process, s *config.Static, b *broker.Broker, pages *web.Server) 
 }
 
 // awaitEnd returns when the brokers have stopped: by themselves, or because ctx is done.
-func awaitEnd(ctx context.Context, n *nodes, more *services, log *slog.Logger) error {
+func awaitEnd(ctx context.Context, n *nodes, embedded *services.Embedded, log *slog.Logger) error {
 	all := n.brokers()
 	ended := make(chan error, len(all))
 	for _, b := range all {
@@ -163,7 +155,7 @@ func awaitEnd(ctx context.Context, n *nodes, more *services, log *slog.Logger) e
 	select {
 	case <-ctx.Done():
 		logStop(ctx, log)
-		more.close()
+		embedded.CloseClients()
 		return n.close()
 	case err := <-ended:
 		_ = n.close() // also stops the other brokers; err is the reason

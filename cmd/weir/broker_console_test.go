@@ -8,7 +8,6 @@ import (
 	"mime/multipart"
 	"net/http"
 	"net/http/cookiejar"
-	"net/http/httptest"
 	"net/url"
 	"os"
 	"path/filepath"
@@ -17,25 +16,10 @@ import (
 	"testing"
 
 	"weir/broker/brokertest"
+	"weir/cmd/weir/internal/services"
 	"weir/config"
-	"weir/console"
 	"weir/security/securitytest"
-	"weir/web"
 )
-
-func static(t *testing.T, settings ...string) *config.Static {
-	t.Helper()
-	values := map[string]string{}
-	for _, pair := range settings {
-		name, value, _ := strings.Cut(pair, "=")
-		values[name] = value
-	}
-	s, _, err := config.Resolve(config.FromMap("test", values))
-	if err != nil {
-		t.Fatal(err)
-	}
-	return s
-}
 
 // TestConsoleHosts checks that browsers can open the pages of weir console by the name of the
 // machine, and by the names of --hosts.
@@ -83,81 +67,6 @@ func TestConsoleHosts(t *testing.T) {
 	}
 }
 
-// The console must not let anybody do what the listeners of the broker do not allow.
-func TestConsoleSetup(t *testing.T) {
-	const (
-		two        = "listeners=A://:1,B://:2 inter.broker.listener.name=A sasl.enabled.mechanisms=PLAIN listener.security.protocol.map=A:PLAINTEXT,B:"
-		authorizer = " authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer"
-	)
-	for _, x := range []struct {
-		settings string
-		want     web.Methods
-		problem  string
-	}{
-		{"", web.Methods{Anonymous: true}, ""},
-		{two + "SSL", web.Methods{Anonymous: true}, ""},
-		{two + "SASL_PLAINTEXT", web.Methods{Password: true}, ""},
-		{two + "SASL_PLAINTEXT" + authorizer, web.Methods{Password: true}, ""},
-		{two + "SSL ssl.client.auth=required", web.Methods{Certificate: true, NeedsCertificate: true}, ""},
-		{two + "SSL ssl.client.auth=requested" + authorizer, web.Methods{Certificate: true}, ""},
-		{two + "SSL" + authorizer, web.Methods{}, "needs a listener with authentication"},
-		{two + "SSL http.authentication.listener.names=A" + authorizer, web.Methods{Anonymous: true}, ""},
-		{"process.roles=controller node.id=1 listeners=C://:1 controller.listener.names=C controller.quorum.voters=1@localhost:1",
-			web.Methods{}, "no client listener"},
-	} {
-		gate, err := newRunning(t, static(t, strings.Fields(x.settings)...)).entry.consoleGate()
-		if err != nil && (x.problem == "" || !strings.Contains(err.Error(), x.problem)) {
-			t.Errorf("%s: %v", x.settings, err)
-		} else if err == nil && gate.Methods() != x.want {
-			t.Errorf("%s: %+v, want %+v", x.settings, gate.Methods(), x.want)
-		}
-	}
-}
-
-func TestConsoleConfigs(t *testing.T) {
-	s := static(t, "console.read.only=true", "schema.registry.url=http://127.0.0.1:1")
-	now := newRunning(t, s)
-	now.store(brokertest.Start(t))
-	if c, err := now.consoleSetup(s, nil); err != nil || !c.ReadOnly || c.Client["schema.registry.url"] != "http://127.0.0.1:1" {
-		t.Errorf("%+v, %v", c, err)
-	}
-}
-
-func newRunning(t *testing.T, s *config.Static) *running {
-	t.Helper()
-	e, err := newEntry(s, slog.New(slog.DiscardHandler))
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(e.audit.Close)
-	return &running{started: make(chan struct{}), entry: e}
-}
-
-// serveConsole starts a broker, and serves its console.
-func serveConsole(t *testing.T, settings ...string) *httptest.Server {
-	t.Helper()
-	var opts []brokertest.Option
-	for _, s := range settings {
-		name, value, _ := strings.Cut(s, "=")
-		opts = append(opts, brokertest.Set(name, value))
-	}
-	b := brokertest.Start(t, opts...)
-	now := newRunning(t, static(t, settings...))
-	now.store(b)
-	setup, err := now.consoleSetup(now.entry.settings, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	pages, err := console.New(setup)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(pages.Close)
-	server := httptest.NewServer(pages)
-	t.Cleanup(server.Close)
-	return server
-}
-
 func TestConsoleLogin(t *testing.T) {
 	settings := []string{
 		"listeners=SASL_PLAINTEXT://127.0.0.1:0", "security.inter.broker.protocol=SASL_PLAINTEXT",
@@ -184,9 +93,9 @@ func TestConsoleLogin(t *testing.T) {
 		var resp *http.Response
 		var err error
 		if x.user == "" {
-			resp, err = browser.Get(server.URL + x.path)
+			resp, err = browser.Get(server + x.path)
 		} else {
-			resp, err = browser.PostForm(server.URL+x.path,
+			resp, err = browser.PostForm(server+x.path,
 				url.Values{"user": {x.user}, "password": {x.password}, "to": {"/"}})
 		}
 		if err != nil {
@@ -265,7 +174,7 @@ func TestConsolePasswordAndCertificate(t *testing.T) {
 		{"b", string(pemOf(t, cert, key)), "Authentication failed"},
 		{"a", "", "<h1>Log in"},
 	} {
-		if page := uploadLogin(t, server.URL, x.file, "user", "admin", "password", x.password, "to", "/"); !strings.Contains(page, x.want) {
+		if page := uploadLogin(t, server, x.file, "user", "admin", "password", x.password, "to", "/"); !strings.Contains(page, x.want) {
 			t.Errorf("password %s, %d bytes of PEM: %s", x.password, len(x.file), page)
 		}
 	}
@@ -316,7 +225,7 @@ func TestConsoleCertificate(t *testing.T) {
 		{"without a key", string(pem(adminCert)), "Choose PEM files"},
 		{"nothing", "", "Choose PEM files"},
 	} {
-		if page := uploadLogin(t, server.URL, x.file, "to", "/acls"); !strings.Contains(page, x.want) {
+		if page := uploadLogin(t, server, x.file, "to", "/acls"); !strings.Contains(page, x.want) {
 			t.Errorf("%s: %s", x.name, page)
 		}
 	}
@@ -336,9 +245,49 @@ func TestConsoleCertificate(t *testing.T) {
 			t.Fatal(err)
 		}
 		jar, _ := cookiejar.New(nil)
-		err := webLogin(t.Context(), &http.Client{Jar: jar}, server.URL, file)
+		err := webLogin(t.Context(), &http.Client{Jar: jar}, server, file)
 		if (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
+}
+
+func static(t *testing.T, settings ...string) *config.Static {
+	t.Helper()
+	values := map[string]string{}
+	for _, pair := range settings {
+		name, value, _ := strings.Cut(pair, "=")
+		values[name] = value
+	}
+	s, _, err := config.Resolve(config.FromMap("test", values))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return s
+}
+
+// listenForServices opens the HTTP services of a broker that has not started.
+func listenForServices(t *testing.T, log io.Writer, settings ...string) *services.Embedded {
+	t.Helper()
+	s := static(t, append(slices.Clip(settings), "http.listeners=127.0.0.1:0")...)
+	embedded, err := services.Listen(s, nil, "test", slog.New(slog.NewTextHandler(log, nil)))
+	if err != nil {
+		t.Fatalf("%s stop the broker: %v", settings, err)
+	}
+	t.Cleanup(embedded.Close)
+	return embedded
+}
+
+// serveConsole starts a broker, and returns the URL of its console.
+func serveConsole(t *testing.T, settings ...string) string {
+	t.Helper()
+	var opts []brokertest.Option
+	for _, s := range settings {
+		name, value, _ := strings.Cut(s, "=")
+		opts = append(opts, brokertest.Set(name, value))
+	}
+	b := brokertest.Start(t, opts...)
+	embedded := listenForServices(t, io.Discard, settings...)
+	embedded.Start(b)
+	return embedded.URLs().Console[0]
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"weir/broker"
+	"weir/security/jaas"
 )
 
 type recoverFlags struct {
@@ -91,7 +92,7 @@ func runRecover(p process, f recoverFlags) error {
 	if err != nil {
 		return err
 	}
-	cfg := broker.Config{Settings: static, Logger: log, LoginFile: loginFile(p.environ)}
+	cfg := broker.Config{Settings: static, Logger: log, LoginFile: jaas.FileOfEnvironment(p.environ)}
 	if f.standby {
 		err := cfg.Standby(context.Background(), f.options, func(address string) {
 			fmt.Fprintf(p.out, "Waiting at %s for the node that runs the command without --standby.\n", address)

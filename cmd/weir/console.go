@@ -4,17 +4,13 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
-	"net"
-	"net/http"
-	"os"
-	"slices"
-	"strings"
+
+	"weir/cmd/weir/internal/services"
 
 	"github.com/spf13/cobra"
 
 	"weir/client"
 	"weir/console"
-	"weir/internal/audit"
 	"weir/internal/httpmemory"
 	"weir/web"
 )
@@ -72,7 +68,7 @@ With --clusters, the console shows several clusters. The file's keys are the nam
 					return fmt.Errorf("--%s applies to a single cluster: set %s in %s", flag, flag, clusters)
 				}
 			}
-			all, err = readClusters(clusters, readOnly)
+			all, err = services.ReadClusters(clusters, readOnly)
 		} else {
 			var settings client.Properties
 			settings, err = f.sourceFor(p).Load()
@@ -86,78 +82,10 @@ With --clusters, the console shows several clusters. The file's keys are the nam
 		}
 		server := web.Config{AnyPort: !c.Flags().Changed("listen"), Hosts: hosts, HostsAre: "the --hosts flag",
 			Name: "the console", Log: slog.New(slog.NewTextHandler(p.err, nil))}
-		site, err := readConsoleFile(file, listen, &server)
-		if err != nil {
+		if err := services.ConfigureConsole(file, listen, all, &server); err != nil {
 			return err
 		}
-		if site.oidc != nil && !slices.ContainsFunc(all, func(c console.Config) bool { return c.NeedsLogin() }) {
-			return fmt.Errorf("%s: console.oidc.issuer.url requires a login, but the console would admit everybody: use "+
-				"a --command-config with SASL and without sasl.jaas.config, or remove console.oidc.*", file)
-		}
-		for i := range all {
-			all[i].URL, all[i].OIDC, all[i].SchemaFiles = site.url, site.oidc, site.files
-		}
-		return interruptible(func(ctx context.Context) error { return runConsole(ctx, p, all, server) })
+		return interruptible(func(ctx context.Context) error { return services.RunConsole(ctx, p.out, all, server) })
 	}
 	return c
 }
-
-// pages is a console for one cluster or for several.
-type pages interface {
-	http.Handler
-	Close()
-}
-
-// openConsole returns the pages, and what they show.
-func openConsole(all []console.Config) (p pages, shown string, err error) {
-	if all[0].Cluster == "" {
-		p, err = console.New(all[0])
-		return p, all[0].Client["bootstrap.servers"], err
-	}
-	p, err = console.NewClusters(all)
-	var names []string
-	for i := range all {
-		names = append(names, all[i].Cluster)
-	}
-	return p, strings.Join(names, ", "), err
-}
-
-// runConsole serves the pages until ctx ends.
-func runConsole(ctx context.Context, p process, all []console.Config, pageConfig web.Config) error {
-	address := slices.Concat(pageConfig.Addresses, pageConfig.SecuredAddresses)[0]
-	host, _, _ := net.SplitHostPort(address)
-	pageConfig.Hosts = append(pageConfig.Hosts, host)
-	if name, err := os.Hostname(); err == nil {
-		pageConfig.Hosts = append(pageConfig.Hosts, name)
-	}
-	for i := range all {
-		all[i].Log = pageConfig.Log
-		if all[i].Cluster != "" {
-			all[i].Log = pageConfig.Log.With("cluster", all[i].Cluster)
-		}
-		all[i].Audit = audit.New(all[i].Log)
-		defer all[i].Audit.Close()
-		warnIfWeaker(all[i], pageConfig.TLS == nil && !loopback(host))
-	}
-	pages, shown, err := openConsole(all)
-	if err != nil {
-		return err
-	}
-	defer pages.Close()
-	server, err := web.Start(pageConfig, []web.Page{{Pattern: "/", Handler: pages}})
-	if err != nil {
-		return err
-	}
-	defer server.Close()
-	if !loopback(host) && slices.ContainsFunc(all, func(c console.Config) bool { return !c.NeedsLogin() }) {
-		pageConfig.Log.Warn("every machine that can reach this address can use the console", "address", address)
-	}
-	for _, url := range server.URLs() {
-		fmt.Fprintf(p.out, "console: %s shows %s\n", url, shown)
-	}
-	<-ctx.Done()
-	return nil
-}
-
-// loopback reports whether only this machine can reach an address.
-func loopback(host string) bool { return host == "localhost" || net.ParseIP(host).IsLoopback() }

@@ -3,9 +3,6 @@
 package main
 
 import (
-	"crypto/x509"
-	"crypto/x509/pkix"
-	"encoding/asn1"
 	"log/slog"
 	"net/http"
 	"net/http/httptest"
@@ -13,16 +10,18 @@ import (
 	"testing"
 	"time"
 
+	"weir/cmd/weir/internal/services"
+
 	"weir/broker/brokertest"
-	"weir/registry/confluent"
 	"weir/security/securitytest"
-	"weir/web"
 )
 
 const (
-	loginHandler      = "rest.servlet.initializor.classes=io.confluent.common.security.jetty.initializer.AuthenticationHandler"
-	registryExtension = "resource.extension.class=io.confluent.kafka.schemaregistry.security.SchemaRegistrySecurityResourceExtension"
-	restExtension     = "kafka.rest.resource.extension.class=io.confluent.kafkarest.security.KafkaRestSecurityResourceExtension"
+	registryPrefix, restPrefix = "schema.registry.", "rest."
+	topicAuthorizer            = "io.confluent.kafka.schemaregistry.security.authorizer.topicacl.SimpleTopicAclAuthorizer"
+	loginHandler               = "rest.servlet.initializor.classes=io.confluent.common.security.jetty.initializer.AuthenticationHandler"
+	registryExtension          = "resource.extension.class=io.confluent.kafka.schemaregistry.security.SchemaRegistrySecurityResourceExtension"
+	restExtension              = "kafka.rest.resource.extension.class=io.confluent.kafkarest.security.KafkaRestSecurityResourceExtension"
 )
 
 // confluentOAuth returns the configs with which Confluent's services require an issuer's tokens.
@@ -137,8 +136,8 @@ func TestStandaloneServicesMeetDemands(t *testing.T) {
 	for _, x := range demandCases {
 		var failures []string
 		if strings.Contains(x.services, "rest") {
-			f := restFlags{sets: strings.Fields(x.configs), server: "127.0.0.1:1", listen: "127.0.0.1:0"}
-			if _, err := f.resolve(slog.New(slog.DiscardHandler), func(string) bool { return false }); err != nil {
+			f := services.RESTOptions{Sets: strings.Fields(x.configs), Server: "127.0.0.1:1", Listen: "127.0.0.1:0"}
+			if _, err := f.Resolve(slog.New(slog.DiscardHandler), func(string) bool { return false }); err != nil {
 				failures = append(failures, err.Error())
 			} else {
 				failures = append(failures, "")
@@ -169,14 +168,8 @@ func checkEmbedded(t *testing.T, service, configs, want string, broker ...string
 		all = append(all, prefix+pair)
 	}
 	var log strings.Builder
-	s := static(t, all...)
-	more, err := listenForServices(s, newRunning(t, s), nil, slog.New(slog.NewTextHandler(&log, nil)))
-	if err != nil {
-		t.Errorf("%s with %s stops the broker: %v", service, configs, err)
-		return
-	}
-	defer more.close()
-	isOpen := more.registry.Server != nil || more.rest.server != nil
+	urls := listenForServices(t, &log, all...).URLs()
+	isOpen := len(urls.Registry)+len(urls.REST) > 0
 	if _, logged, _ := strings.Cut(log.String(), "level=ERROR"); isOpen != (want == "") || !strings.Contains(logged, want) {
 		t.Errorf("%s with %s: open is %t, want the reason %q:\n%s", service, configs, isOpen, want, &log)
 	}
@@ -249,9 +242,9 @@ func TestDemandsThatAreMet(t *testing.T) {
 		"listeners=https://127.0.0.1:0" + certificates:                    true,
 		"listeners=https://127.0.0.1:0,http://127.0.0.1:0" + certificates: false,
 	} {
-		f := restFlags{sets: append(strings.Fields(configs), loginHandler), server: "127.0.0.1:1", listen: "127.0.0.1:0",
-			environ: []string{"KAFKAREST_OPTS=" + login}}
-		if _, err := f.resolve(slog.New(slog.DiscardHandler), func(string) bool { return false }); (err == nil) != starts {
+		f := services.RESTOptions{Sets: append(strings.Fields(configs), loginHandler), Server: "127.0.0.1:1", Listen: "127.0.0.1:0",
+			Environ: []string{"KAFKAREST_OPTS=" + login}}
+		if _, err := f.Resolve(slog.New(slog.DiscardHandler), func(string) bool { return false }); (err == nil) != starts {
 			t.Errorf("%s: %v", configs, err)
 		}
 	}
@@ -262,36 +255,6 @@ func TestDemandsThatAreMet(t *testing.T) {
 	for user, status := range map[string]int{"": 401, "admin:b": 401, "admin:a": 200, "token": 401, issuer.Token("bob", time.Hour): 200} {
 		checkSteps(t, url, restStep{user, "", "GET /subjects", "", status, ""})
 	}
-}
-
-// A standalone service admits the certificates that match its rules, and without rules all of its CA.
-func TestStandaloneServicesNameCertificates(t *testing.T) {
-	const only = "auth.ssl.principal.mapping.rules=RULE:^CN=(app)$/$1/"
-	log := slog.New(slog.DiscardHandler)
-	check := func(configs string, a web.Authenticator, want map[string]string) {
-		t.Helper()
-		for name, principal := range want {
-			subject, _ := asn1.Marshal(pkix.Name{CommonName: name}.ToRDNSequence())
-			who, err := a.Authenticate(t.Context(), web.Credentials{Verified: true, Certificates: []*x509.Certificate{{RawSubject: subject}}})
-			if (err != nil) != (principal == "") || err == nil && who.Principal != principal {
-				t.Errorf("%q: %s is %+v, %v, want %q", configs, name, who, err, principal)
-			}
-		}
-	}
-	all, some := map[string]string{"app": "User:CN=app"}, map[string]string{"app": "User:app", "other": ""}
-	for configs, want := range map[string]map[string]string{"": all, only: some, "confluent.rest." + only: some} {
-		f := restFlags{sets: strings.Fields(configs), server: "127.0.0.1:1", listen: "127.0.0.1:0"}
-		setup, err := f.resolve(log, func(string) bool { return false })
-		if err != nil {
-			t.Fatal(err)
-		}
-		check(configs, setup.gate.Authenticator, want)
-	}
-	users, err := openRegistryUsers(&confluent.Registry{}, nil, log)
-	if err != nil {
-		t.Fatal(err)
-	}
-	check("weir registry", users.Authenticator, all)
 }
 
 // An embedded service does not apply its own rules, so it must not admit the certificates that they reject.

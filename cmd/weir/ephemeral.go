@@ -17,9 +17,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"weir/cmd/weir/ephemeral"
+	"weir/cmd/weir/internal/services"
 	"weir/config"
-	"weir/container"
-	"weir/web"
 )
 
 // ephemeralFlag names --ephemeral as the source of settings.
@@ -65,12 +64,12 @@ func (e *ephemeralBroker) addDefaults(given []config.Source) (_ []config.Source,
 		return given, nil
 	}
 	defaults := map[string]string{
-		"listeners":       "PLAINTEXT://127.0.0.1:0",
-		"http.listeners":  "http://127.0.0.1:0",
-		registryListeners: "http://127.0.0.1:0",
-		restListeners:     "http://127.0.0.1:0",
-		"reset.enable":    "true",
-		"control.enable":  "true",
+		"listeners":                 "PLAINTEXT://127.0.0.1:0",
+		"http.listeners":            "http://127.0.0.1:0",
+		"schema.registry.listeners": "http://127.0.0.1:0",
+		"rest.listeners":            "http://127.0.0.1:0",
+		"reset.enable":              "true",
+		"control.enable":            "true",
 	}
 	maps.Copy(defaults, config.ForTests())
 	isGiven := func(key string) bool {
@@ -115,12 +114,6 @@ func (e *ephemeralBroker) markNew(s *config.Static, log *slog.Logger) {
 	}
 }
 
-// isDefault reports whether the user has not given a setting its value. A service that the user has
-// not asked for must not keep the broker from starting.
-func isDefault(s *config.Static, key string) bool {
-	return container.IsDefault(s, key) || s.Origin(key) == ephemeralFlag
-}
-
 // clean begins to remove the directories of killed brokers. The function that it returns removes
 // the directory of this broker, which must have stopped.
 func (e *ephemeralBroker) clean(log *slog.Logger) func() {
@@ -155,8 +148,11 @@ type addresses struct {
 }
 
 // addressesOf returns the addresses of brokers that have started, with their services.
-func (e *ephemeralBroker) addressesOf(s *config.Static, n *nodes, pages *web.Server, more *services) addresses {
-	a := addresses{Control: controlURL(n.first, pages), Secured: e.secured}
+func (e *ephemeralBroker) addressesOf(s *config.Static, n *nodes, urls services.URLs) addresses {
+	a := addresses{
+		Registry: firstURL(urls.Registry), REST: firstURL(urls.REST), Console: firstURL(urls.Console),
+		Control: firstURL(urls.Control), Secured: e.secured,
+	}
 	var bootstrap []string
 	for _, b := range n.brokers() {
 		if all := b.ClientListeners(); len(all) > 0 {
@@ -167,13 +163,6 @@ func (e *ephemeralBroker) addressesOf(s *config.Static, n *nodes, pages *web.Ser
 	if len(bootstrap) > 0 {
 		a.Bootstrap = new(strings.Join(bootstrap, ","))
 	}
-	if more.registry.Server != nil {
-		a.Registry = firstURL(more.registry.URLs())
-	}
-	if more.rest.server != nil {
-		a.REST = firstURL(more.rest.server.http.URLs())
-	}
-	a.Console = firstURL(pages.URLs())
 	if a.Console != nil && s.Bool("reset.enable") {
 		a.Reset = new(*a.Console + "/reset")
 	}

@@ -16,6 +16,7 @@ import (
 	"weir/broker"
 	"weir/broker/kafkadata/export"
 	"weir/cmd/weir/commands"
+	"weir/security/jaas"
 	"weir/tools"
 )
 
@@ -62,7 +63,7 @@ func runExport(flags settingFlags, to broker.Export, p process) error {
 	defer stop()
 	progress := exportProgress{out: p.err, since: time.Now(), next: time.Now().Add(progressPause)}
 	to.Progress = progress.report
-	cfg := broker.Config{Settings: static, Logger: log, LoginFile: loginFile(p.environ)}
+	cfg := broker.Config{Settings: static, Logger: log, LoginFile: jaas.FileOfEnvironment(p.environ)}
 	done, err := cfg.Export(ctx, to)
 	if err != nil && ctx.Err() != nil {
 		return fmt.Errorf("interrupted: %s has no export", to.Directory)

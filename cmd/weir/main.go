@@ -15,6 +15,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"weir/cmd/weir/commands"
+	"weir/cmd/weir/internal/services"
 	"weir/internal/syserr"
 )
 
@@ -44,6 +45,10 @@ type process struct {
 	environ  []string
 
 	logFormat string // of the proxy: text or json
+}
+
+func (p process) forService() services.Process {
+	return services.Process{Out: p.out, Err: p.err, Environ: p.environ, Version: versionText(nil)}
 }
 
 // run runs a command line and returns the exit code. A failure is exit code 1 and one line on

@@ -403,3 +403,13 @@ func TestWhatKeepsItFromStarting(t *testing.T) {
 			locked, "permission denied")
 	}
 }
+
+// writeFile creates a file of a test, and returns its path.
+func writeFile(t *testing.T, name, text string) string {
+	t.Helper()
+	path := filepath.Join(t.TempDir(), name)
+	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	return path
+}

@@ -4,25 +4,16 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
-	"strings"
+
+	"weir/cmd/weir/internal/services"
 
 	"github.com/spf13/cobra"
-	"github.com/twmb/franz-go/pkg/kgo"
 
 	"weir/client"
-	"weir/cmd/weir/realm"
-	"weir/cmd/weir/schemas"
 	"weir/container"
-	"weir/internal/audit"
-	"weir/internal/demand"
 	"weir/internal/httpmemory"
 	"weir/registry/confluent"
-	"weir/security/jaas"
-	"weir/web"
 )
-
-// registryVariables begin the environment variables with settings of a schema registry.
-const registryVariables = "SCHEMA_REGISTRY_"
 
 // registryFlags are the flags of weir registry. Most of them have the meaning of a setting.
 type registryFlags struct {
@@ -64,7 +55,7 @@ precedence.`,
 		if err := f.findBrokers(values, p); err != nil {
 			return err
 		}
-		return runRegistry(values, p)
+		return interruptible(func(ctx context.Context) error { return services.RunRegistry(ctx, p.forService(), values) })
 	}
 	return c
 }
@@ -103,7 +94,7 @@ func (f *registryFlags) settings(c *cobra.Command, environ []string) (confluent.
 	if err != nil {
 		return nil, err
 	}
-	values.Merge(confluent.FromEnv(environ, registryVariables), sets)
+	values.Merge(confluent.FromEnv(environ, services.RegistryVariables), sets)
 	settings, err := client.Load(f.clientFile)
 	if err != nil {
 		return nil, fmt.Errorf("cannot read %s: %w", f.clientFile, err)
@@ -135,118 +126,8 @@ func (f *registryFlags) findBrokers(values confluent.Settings, p process) (err e
 	}
 	delete(values, zooKeeper) // or it would be reported as ignored
 	log := slog.New(slog.NewTextHandler(p.err, nil))
-	if values[servers], err = serviceBrokers(log, connect, values["kafkastore.security.protocol"], f.server); err != nil {
+	if values[servers], err = services.FindBrokers(log, connect, values["kafkastore.security.protocol"], f.server); err != nil {
 		return fmt.Errorf("%w. To connect without ZooKeeper, set %s", err, servers)
 	}
 	return nil
-}
-
-// runRegistry runs a schema registry until a signal stops it.
-func runRegistry(values confluent.Settings, p process) error {
-	settings, err := confluent.ReadRegistry(values)
-	if err != nil {
-		return err
-	}
-	log := slog.New(slog.NewTextHandler(p.err, nil))
-	warnOfIgnored(log, settings)
-	users, err := openRegistryUsers(settings, p.environ, log)
-	if err != nil {
-		return err
-	}
-	if err := values.CheckDemands(demand.Registry, users.features(settings), settings.Listeners); err != nil {
-		return err
-	}
-	tokens, err := realm.OpenTokens(settings.OAuth, log)
-	if err != nil {
-		return err
-	}
-	defer tokens.Close()
-	proxies, err := readProxies(values.List(trustedProxies))
-	if err != nil {
-		return err
-	}
-	trail := audit.New(log)
-	defer trail.Close()
-	gate := func(a web.Authenticator) *web.Gate {
-		return web.NewGate(web.GateConfig{Authenticator: a, Service: "registry", Realm: settings.Login.Realm, Audit: trail})
-	}
-	if users.permissions == nil && hasIdentity(client.Properties(settings.Client)) {
-		log.Warn("the cluster authenticates its clients, but every caller of the schema registry may change all schemas: " +
-			"set authentication.method and confluent.schema.registry.authorizer.class")
-	}
-	setup := schemas.Config{
-		Settings:    settings,
-		Connect:     func() ([]kgo.Opt, error) { return registryClient(settings, p.environ) },
-		Gate:        gate(tokens.Require(users.Authenticator, true)),
-		OpenGate:    gate(realm.Authenticator{Names: users.Names}),
-		Permissions: users.permissionsOf,
-		Proxies:     proxies,
-		Audit:       trail,
-		Version:     versionText(nil),
-		Log:         log,
-	}
-	return interruptible(func(ctx context.Context) error {
-		s, err := schemas.Listen(setup)
-		if err != nil {
-			return err
-		}
-		defer s.Close()
-		if err := s.Open(ctx); err != nil {
-			return err
-		}
-		if err := users.openPermissions(ctx, settings, p.environ); err != nil {
-			return err
-		}
-		defer users.close()
-		for _, url := range s.URLs() {
-			fmt.Fprintf(p.out, "schema registry: %s keeps schemas in topic %s of %s\n", url,
-				settings.Topic, settings.Client["bootstrap.servers"])
-		}
-		if container.IsContainer(p.environ) {
-			container.AnnounceService(p.out)
-		}
-		<-ctx.Done()
-		return nil
-	})
-}
-
-// warnOfIgnored logs which settings have no effect.
-func warnOfIgnored(log *slog.Logger, r *confluent.Registry) {
-	if len(r.Ignored) > 0 {
-		log.Warn("Weir's schema registry does not support these configs, and ignores them",
-			"settings", strings.Join(r.Ignored, ","))
-	}
-	if len(r.Needless) > 0 {
-		log.Info("Weir's schema registry does not need these configs",
-			"settings", strings.Join(r.Needless, ","))
-	}
-}
-
-// registryClient returns the options of a Kafka client for the settings that begin with kafkastore.
-func registryClient(r *confluent.Registry, environ []string) ([]kgo.Opt, error) {
-	return client.ServiceOptions(registryClientSettings(r, environ))
-}
-
-func registryClientSettings(r *confluent.Registry, environ []string) client.Properties {
-	p := client.Properties{"client.id": "schema-registry"}
-	p.Merge(client.Properties(r.Client))
-	p.Default(client.LoginFile, registryLoginFile(environ))
-	return p
-}
-
-// registryLoginFile returns the JAAS login configuration file of a registry, or "".
-func registryLoginFile(environ []string) string {
-	return serviceLoginFile(environ, registryVariables+"OPTS")
-}
-
-// serviceLoginFile returns the JAAS file in a variable with Java options, or else in KAFKA_OPTS.
-func serviceLoginFile(environ []string, variable string) string {
-	for _, v := range environ {
-		if options, found := strings.CutPrefix(v, variable+"="); found {
-			if file := jaas.FileOption(options); file != "" {
-				return file
-			}
-		}
-	}
-	return loginFile(environ)
 }

@@ -6,10 +6,6 @@ import (
 	"regexp"
 	"strings"
 	"testing"
-
-	"weir/registry/confluent"
-	"weir/security/acl"
-	"weir/web"
 )
 
 // asAdmin are the client settings for a broker with plainUsers.
@@ -19,6 +15,8 @@ var asAdmin = []string{
 	"sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required " +
 		`username="admin" password="a";`,
 }
+
+const kafkaAuthorizer = "org.apache.kafka.metadata.authorizer.StandardAuthorizer"
 
 // writeLines writes a file, and returns its name.
 func writeLines(t *testing.T, lines ...string) string {
@@ -80,58 +78,5 @@ func TestUnreadablePermissions(t *testing.T) {
 		"--set", "confluent.schema.registry.authorizer.class="+kafkaAuthorizer)
 	if code != 1 || !strings.Contains(errs, "the cluster has no ACLs") {
 		t.Errorf("exit %d: %s", code, errs)
-	}
-}
-
-// TestRegistryBeforePermissions checks that nobody may do anything before the ACLs are known.
-func TestRegistryBeforePermissions(t *testing.T) {
-	for class, isOpen := range map[string]bool{"": true, kafkaAuthorizer: false, topicAuthorizer: false} {
-		users, err := openRegistryUsers(&confluent.Registry{Authorizer: class}, nil, nil)
-		if err != nil {
-			t.Fatal(err)
-		}
-		user, err := users.permissionsOf(t.Context(), &web.Caller{})
-		if (user != nil) != isOpen || (err == nil) != isOpen {
-			t.Errorf("%q: got %v, %v", class, user, err)
-		}
-	}
-}
-
-// permissions are those of a user: "READ orders" for a topic.
-type permissions string
-
-// May implements registry.User.
-func (p permissions) May(op acl.Operation, _ acl.Resource, name string) bool {
-	return string(p) == op.String()+" "+name
-}
-
-// TestTopicUser checks the table of permissions in the documentation of Confluent's
-// SimpleTopicAclAuthorizer.
-func TestTopicUser(t *testing.T) {
-	for _, x := range []struct {
-		op      acl.Operation
-		subject string
-		needs   permissions
-	}{
-		{acl.Read, "orders-value", "READ orders"},
-		{acl.Read, "orders-key", "READ orders"},
-		{acl.Read, "a-key-value", "READ a-key"},
-		{acl.Read, "com.example.Order", "READ com.example.Order"},
-		{acl.Write, "orders-value", "WRITE orders"},
-		{acl.Delete, "orders-value", "WRITE orders"},
-		{acl.DescribeConfigs, "orders-value", "READ orders"},
-		{acl.AlterConfigs, "orders-value", "WRITE orders"},
-	} {
-		if !(topicUser{x.needs, false}).May(x.op, acl.Topic, x.subject) {
-			t.Errorf("%s on %s needs another permission than %s", x.op, x.subject, x.needs)
-		}
-		if (topicUser{permissions(""), false}).May(x.op, acl.Topic, x.subject) {
-			t.Errorf("%s on %s needs no permission", x.op, x.subject)
-		}
-	}
-	for _, isSuper := range []bool{false, true} {
-		if (topicUser{nil, isSuper}).May(acl.AlterConfigs, acl.Cluster, "kafka-cluster") != isSuper {
-			t.Errorf("super user %t: wrong answer for the settings of all subjects", isSuper)
-		}
 	}
 }

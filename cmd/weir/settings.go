@@ -10,7 +10,6 @@ import (
 
 	"weir/config"
 	"weir/container"
-	"weir/security/jaas"
 )
 
 // settingFlags are the flags of the commands that read a broker's settings.
@@ -107,15 +106,4 @@ func (f *settingFlags) resolve(environ []string) (*config.Static, []config.Warni
 		return nil, nil, err
 	}
 	return config.Resolve(sources...)
-}
-
-// loginFile returns the JAAS login configuration file that KAFKA_OPTS names, or "".
-func loginFile(environ []string) string {
-	file := ""
-	for _, v := range environ {
-		if opts, ok := strings.CutPrefix(v, "KAFKA_OPTS="); ok {
-			file = jaas.FileOption(opts)
-		}
-	}
-	return file
 }

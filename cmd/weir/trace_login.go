@@ -23,6 +23,7 @@ import (
 	"weir/security/connect"
 	"weir/security/sasl"
 	"weir/security/tokens"
+	"weir/web"
 )
 
 // webUser has the credentials of a Kafka client, for a broker's console.
@@ -123,7 +124,7 @@ func (c *consoleClient) open(ctx context.Context, path string) (io.ReadCloser, e
 	resp, err := c.get(ctx, path)
 	if errors.Is(err, http.ErrSchemeMismatch) && !c.isChosen {
 		c.url.Scheme = "http"
-		if c.user.needsTLS() && !loopback(c.url.Hostname()) {
+		if c.user.needsTLS() && !web.IsLoopback(c.url.Hostname()) {
 			return nil, fmt.Errorf("the port has no TLS, but the credentials in %s are configured for TLS: use HTTPS:// "+
 				"in the broker's http.listeners, or send them in clear text with --at %s instead of --bootstrap-server",
 				c.user.file, c)

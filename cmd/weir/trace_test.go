@@ -51,7 +51,7 @@ func TestTraceRejectsAnotherCluster(t *testing.T) {
 		t.Fatal(err)
 	}
 	other := serveConsole(t, "listeners=PLAINTEXT://127.0.0.1:0")
-	err = traceAll(testwait.Context(t), process{out: io.Discard, err: io.Discard}, []string{other.URL}, id, "", "")
+	err = traceAll(testwait.Context(t), process{out: io.Discard, err: io.Discard}, []string{other}, id, "", "")
 	if err == nil || !strings.Contains(err.Error(), "not to "+id) {
 		t.Errorf("got the error %v", err)
 	}

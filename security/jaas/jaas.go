@@ -158,6 +158,17 @@ func FileOption(kafkaOpts string) string {
 	return strings.Trim(strings.TrimPrefix(path, "="), `"'`)
 }
 
+// FileOfEnvironment returns the login configuration file that KAFKA_OPTS specifies, or "".
+func FileOfEnvironment(environ []string) string {
+	file := ""
+	for _, v := range environ {
+		if options, ok := strings.CutPrefix(v, "KAFKA_OPTS="); ok {
+			file = FileOption(options)
+		}
+	}
+	return file
+}
+
 // optionPattern matches one option of KAFKA_OPTS. Only a value in double quotes can contain spaces.
 var optionPattern = lazyregexp.New(`-D[^\s=]+=+"[^"]*"|\S+`)
 

@@ -1,4 +1,4 @@
-package main
+package services
 
 import (
 	"errors"
@@ -44,7 +44,7 @@ func readConsoleSite(get security.Setting, server *web.Config) (site consoleSite
 			"such as https://example.com/kafka")
 	}
 	issuer, _ := get("console.oidc.issuer.url")
-	if u, err := url.Parse(issuer); err == nil && u.Scheme == "http" && !loopback(u.Hostname()) {
+	if u, err := url.Parse(issuer); err == nil && u.Scheme == "http" && !web.IsLoopback(u.Hostname()) {
 		server.Log.Warn("the OpenID Connect provider does not use TLS, so tokens can be read on the network",
 			"console.oidc.issuer.url", issuer)
 	}

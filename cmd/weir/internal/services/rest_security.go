@@ -1,4 +1,4 @@
-package main
+package services
 
 import (
 	"cmp"
@@ -20,7 +20,7 @@ import (
 
 // resolveSecurity takes the configs of weir rest's port and authentication out of all. kafka has the
 // configs of its Kafka clients.
-func (s *restSetup) resolveSecurity(all, kafka client.Properties, environ []string) (err error) {
+func (s *RESTSetup) resolveSecurity(all, kafka client.Properties, environ []string) (err error) {
 	own := confluent.Settings{"authentication.method": s.settings.String(restMethod)}
 	for name, value := range all {
 		own[name] = strings.TrimSpace(value)
@@ -77,7 +77,7 @@ func allLoopback(addresses []string) bool {
 	return true
 }
 
-func (s *restSetup) resolvePort(own confluent.Settings) (err error) {
+func (s *RESTSetup) resolvePort(own confluent.Settings) (err error) {
 	s.port = web.Config{Addresses: s.settings.HTTPAddresses(restListeners),
 		SecuredAddresses: s.settings.HTTPSAddresses(restListeners), Audit: s.audit}
 	stores := confluent.ReadTLS(own)
@@ -103,7 +103,7 @@ func passOn(login confluent.Login, kafka client.Properties) (web.Authenticator, 
 	return web.PassThrough(confluent.Settings(kafka).Lookup, nil)
 }
 
-func (s *restSetup) shareUser(login confluent.Login, own confluent.Settings, kafka client.Properties, environ []string) (_ web.Authenticator, err error) {
+func (s *RESTSetup) shareUser(login confluent.Login, own confluent.Settings, kafka client.Properties, environ []string) (_ web.Authenticator, err error) {
 	var users realm.Authenticator
 	_, rules := confluent.ReadPrincipalRules(own, demand.REST)
 	if users.Names, err = security.NewPrincipalMapper(cmp.Or(rules, "DEFAULT")); err != nil {
@@ -130,7 +130,7 @@ func hasIdentity(p client.Properties) bool {
 }
 
 // resolveRegistry takes the configs with which weir rest authenticates to its registry out of all.
-func (s *restSetup) resolveRegistry(all client.Properties) {
+func (s *RESTSetup) resolveRegistry(all client.Properties) {
 	s.registryTransport = remote.NewTransportOrWarn(all, registryPrefix, s.log.Warn)
 	maps.DeleteFunc(all, func(name, _ string) bool {
 		return strings.HasPrefix(name, registryPrefix+"ssl.") || strings.HasPrefix(strings.TrimPrefix(name, registryPrefix), "bearer.auth.")

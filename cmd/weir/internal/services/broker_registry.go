@@ -1,4 +1,4 @@
-package main
+package services
 
 import (
 	"context"
@@ -12,7 +12,6 @@ import (
 
 	"weir/broker"
 	"weir/client"
-	"weir/cmd/weir/realm"
 	"weir/cmd/weir/schemas"
 	"weir/config"
 	"weir/internal/demand"
@@ -29,36 +28,25 @@ const (
 	registryListeners = registryPrefix + "listeners"
 )
 
-// brokerRegistry is the schema registry in the process of a broker. Without addresses to listen on,
-// it is empty.
-type brokerRegistry struct {
-	*schemas.Server
-	tokens *realm.Tokens
-}
-
-// listenForBroker opens the HTTP listener of the broker's schema registry. The registry uses the
+// listenForRegistry opens the HTTP listener of the broker's schema registry. The registry uses the
 // broker when a client sends the first request.
-func listenForBroker(
-	s *config.Static, now *running, environ []string, log *slog.Logger,
-) (*brokerRegistry, error) {
-	r := &brokerRegistry{}
+func (b *Embedded) listenForRegistry(s *config.Static, environ []string, log *slog.Logger) error {
 	if len(s.List(registryListeners)) == 0 || !s.HasRole("broker") {
-		return r, nil
+		return nil
 	}
-	if err := r.listen(s, now, environ, log); err != nil {
-		r.close()
-		return r, keepClosed(s, "schema registry", registryListeners, err, log)
+	if err := b.openRegistry(s, environ, log); err != nil {
+		return keepClosed(s, "schema registry", registryListeners, err, log)
 	}
-	return r, nil
+	return nil
 }
 
-func (r *brokerRegistry) listen(s *config.Static, now *running, environ []string, log *slog.Logger) error {
+func (b *Embedded) openRegistry(s *config.Static, environ []string, log *slog.Logger) error {
 	settings, err := readRegistry(s)
 	if err != nil {
 		return err
 	}
 	warnOfIgnored(log, settings)
-	e, method := now.entry, loginMethod(settings.Login, settings.OAuth)
+	e, method := b.entry, loginMethod(settings.Login, settings.OAuth)
 	if err := e.checkDemands(demand.Registry, registryPrefix, method); err != nil {
 		return err
 	}
@@ -76,13 +64,13 @@ func (r *brokerRegistry) listen(s *config.Static, now *running, environ []string
 		return err
 	}
 	gate := e.gate("registry", method)
-	if r.tokens, err = e.requireTokens(gate, registryPrefix, method); err != nil {
+	if b.registryTokens, err = e.requireTokens(gate, registryPrefix, method); err != nil {
 		return err
 	}
 	if warning != "" {
 		log.Warn(warning, registryListeners, s.String(registryListeners))
 	}
-	if open := settings.Login.OpenPaths; len(open) > 0 && (!e.Methods().Anonymous || r.tokens != nil) {
+	if open := settings.Login.OpenPaths; len(open) > 0 && (!e.Methods().Anonymous || b.registryTokens != nil) {
 		log.Warn("the schema registry admits everybody to some paths as User:ANONYMOUS",
 			registryPrefix+"authentication.skip.paths", strings.Join(open, ","))
 	}
@@ -92,13 +80,13 @@ func (r *brokerRegistry) listen(s *config.Static, now *running, environ []string
 			if settings.Client["bootstrap.servers"] != "" {
 				return registryClient(settings, environ)
 			}
-			return connectToOwn(now)
+			return connectToOwn(b)
 		},
-		Origin:   now.origin,
+		Origin:   b.origin,
 		Gate:     gate,
 		OpenGate: e.gate("registry", "NONE"),
 		Permissions: func(ctx context.Context, who *web.Caller) (registry.User, error) {
-			_, err := now.await(ctx)
+			_, err := b.await(ctx)
 			return who, err
 		},
 		Relay:   e.DialService,
@@ -106,23 +94,24 @@ func (r *brokerRegistry) listen(s *config.Static, now *running, environ []string
 		TLS:     stores.server,
 		Proxies: e.proxies,
 		Audit:   e.audit,
-		Version: versionText(nil),
+		Version: b.version,
 		Log:     log,
 	})
 	if err != nil {
 		return err
 	}
 	log.Info("the schema registry is listening", "address", strings.Join(server.URLs(), ","))
-	now.registry, r.Server = server, server
+	b.registry = server
 	return nil
 }
 
 // ownRegistryURL stands for the registry of this process in clients whose transport is in memory.
 const ownRegistryURL = "http://built-in-registry.invalid"
 
-// offerTo lets the broker read all schemas, and tell clients where the registry is.
-func (r *brokerRegistry) offerTo(c *broker.Config) {
-	if r.Server == nil {
+// OfferTo lets the broker read all schemas, and tell clients where the registry is.
+func (b *Embedded) OfferTo(c *broker.Config) {
+	r := b.registry
+	if r == nil {
 		return
 	}
 	reads := func(op acl.Operation, _ acl.Resource, _ string) bool { return op == acl.Read || op == acl.Describe }
@@ -165,7 +154,7 @@ func readRegistry(s *config.Static) (*confluent.Registry, error) {
 
 // connectToOwn returns the options of a Kafka client that uses the broker of this process. The
 // client has the login with which brokers connect to each other.
-func connectToOwn(now *running) ([]kgo.Opt, error) {
+func connectToOwn(now *Embedded) ([]kgo.Opt, error) {
 	b := broker.NewLocal(now.Load()) // it has started, because the user of the request is known
 	options, err := client.ServiceOptions(client.Properties{
 		"bootstrap.servers": b.Address(),
@@ -178,12 +167,4 @@ func connectToOwn(now *running) ([]kgo.Opt, error) {
 		return broker.NewLocal(now.Load()).Dial(ctx, network, address)
 	}
 	return append(options, kgo.Dialer(dial)), nil
-}
-
-// close stops the registry. The broker must still run, so that the registry can leave its group.
-func (r *brokerRegistry) close() {
-	if r.Server != nil {
-		r.Close()
-	}
-	r.tokens.Close()
 }

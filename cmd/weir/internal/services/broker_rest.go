@@ -1,4 +1,4 @@
-package main
+package services
 
 import (
 	"fmt"
@@ -18,17 +18,14 @@ const (
 	restMethod    = restPrefix + "authentication.method"
 )
 
-// brokerREST is the REST proxy in the process of a broker. It is empty without the setting.
-type brokerREST struct{ server *restServer }
-
-// listenForBrokerREST opens the HTTP listener of the broker's REST proxy.
-func listenForBrokerREST(s *config.Static, now *running, log *slog.Logger) (*brokerREST, error) {
+// listenForBrokerREST opens the HTTP listener of the broker's REST proxy. It returns nil if there is none.
+func listenForBrokerREST(s *config.Static, now *Embedded, log *slog.Logger) (*restServer, error) {
 	if len(s.List(restListeners)) == 0 || !s.HasRole("broker") {
-		return &brokerREST{}, nil
+		return nil, nil
 	}
 	if isDefault(s, restListeners) && s.String(restMethod) == "" && (!now.entry.Methods().Anonymous || now.entry.hasAuthorizer()) {
 		log.Info("this broker has no REST proxy, because its clients must authenticate: to enable it, set " + restListeners)
-		return &brokerREST{}, nil
+		return nil, nil
 	}
 	var server *restServer
 	setup, err := brokerRESTSetup(s, now, log)
@@ -36,12 +33,12 @@ func listenForBrokerREST(s *config.Static, now *running, log *slog.Logger) (*bro
 		server, err = listenForREST(setup)
 	}
 	if err != nil {
-		return &brokerREST{}, keepClosed(s, "REST proxy", restListeners, err, log)
+		return nil, keepClosed(s, "REST proxy", restListeners, err, log)
 	}
-	return &brokerREST{server}, nil
+	return server, nil
 }
 
-func brokerRESTSetup(s *config.Static, now *running, log *slog.Logger) (*restSetup, error) {
+func brokerRESTSetup(s *config.Static, now *Embedded, log *slog.Logger) (*RESTSetup, error) {
 	own := confluent.Settings(s.Below(restPrefix))
 	login, err := confluent.ReadLogin(own)
 	if err != nil {
@@ -58,7 +55,7 @@ func brokerRESTSetup(s *config.Static, now *running, log *slog.Logger) (*restSet
 	if warning != "" {
 		log.Warn(warning, restListeners, s.String(restListeners))
 	}
-	setup := &restSetup{settings: s, gate: e.gate("rest", method), log: log, origin: now.origin}
+	setup := &RESTSetup{settings: s, gate: e.gate("rest", method), log: log, origin: now.origin}
 	// Each caller brings its own brokers.
 	if setup.clients, err = client.Options(client.Properties{"bootstrap.servers": "127.0.0.1:0"}); err != nil {
 		return nil, err
@@ -79,12 +76,4 @@ func brokerRESTSetup(s *config.Static, now *running, log *slog.Logger) (*restSet
 	}
 	setup.tokens, err = e.requireTokens(setup.gate, restPrefix, method)
 	return setup, err
-}
-
-// close stops the proxy. The broker must still run, so that consumers can leave their groups.
-func (r *brokerREST) close() {
-	if r.server != nil {
-		r.server.Close()
-		r.server = nil
-	}
 }

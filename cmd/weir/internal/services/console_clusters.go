@@ -1,4 +1,4 @@
-package main
+package services
 
 import (
 	"errors"
@@ -23,8 +23,8 @@ type listedCluster struct {
 	ReadOnly bool   `yaml:"read-only"`
 }
 
-// readClusters returns the clusters of a file. With readOnly, the console changes none of them.
-func readClusters(name string, readOnly bool) ([]console.Config, error) {
+// ReadClusters returns the clusters of a file. With readOnly, the console changes none of them.
+func ReadClusters(name string, readOnly bool) ([]console.Config, error) {
 	var list clusterList
 	if err := file.ReadStruct(name, &list); err != nil {
 		return nil, err

@@ -1,4 +1,4 @@
-package main
+package services
 
 import (
 	"log/slog"
@@ -22,8 +22,8 @@ func TestServiceWithoutZooKeeperUsesDefaultBroker(t *testing.T) {
 	standIn, broker := listen(), listen().Addr().String()
 	go func() { _ = zookeeper.ServeStandIn(standIn) }() // until the listener closes
 	var log strings.Builder
-	f := restFlags{sets: []string{"zookeeper.connect=" + standIn.Addr().String()}, server: broker, listen: "127.0.0.1:0"}
-	s, err := f.resolve(slog.New(slog.NewTextHandler(&log, nil)), func(string) bool { return false })
+	f := RESTOptions{Sets: []string{"zookeeper.connect=" + standIn.Addr().String()}, Server: broker, Listen: "127.0.0.1:0"}
+	s, err := f.Resolve(slog.New(slog.NewTextHandler(&log, nil)), func(string) bool { return false })
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -1,4 +1,4 @@
-package main
+package services
 
 import (
 	"errors"
@@ -8,8 +8,10 @@ import (
 	"slices"
 	"strings"
 
+	"weir/cmd/weir/ephemeral"
 	"weir/cmd/weir/realm"
 	"weir/config"
+	"weir/container"
 	"weir/internal/demand"
 	"weir/registry/confluent"
 	"weir/web"
@@ -120,4 +122,10 @@ func keepClosed(s *config.Static, service, listeners string, err error, log *slo
 		return fmt.Errorf("%s: %w", listeners, err)
 	}
 	return nil
+}
+
+// isDefault reports whether the user has not given a setting its value. A service that the user has
+// not asked for must not keep the broker from starting.
+func isDefault(s *config.Static, key string) bool {
+	return container.IsDefault(s, key) || s.Origin(key) == ephemeral.Flag
 }

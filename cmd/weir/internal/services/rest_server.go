@@ -1,6 +1,7 @@
-package main
+package services
 
 import (
+	"context"
 	"fmt"
 	"net"
 	"net/http"
@@ -9,6 +10,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"weir/container"
 	"weir/registry/remote"
 	"weir/rest"
 	"weir/rest/schemas"
@@ -23,14 +25,14 @@ const restConnections = 10_000
 // restServer is a REST proxy with its HTTP listener.
 type restServer struct {
 	http  *web.Server
-	setup *restSetup
+	setup *RESTSetup
 	proxy atomic.Pointer[rest.Proxy] // nil until start, and during a pause
 
 	opening sync.Mutex // held while the proxy opens, closes or is paused
 }
 
 // listenForREST opens the HTTP listener of a REST proxy.
-func listenForREST(setup *restSetup) (s *restServer, err error) {
+func listenForREST(setup *RESTSetup) (s *restServer, err error) {
 	s, c := &restServer{setup: setup}, setup.port
 	c.Name, c.AnyHost, c.MaxConnections, c.Log = "the REST proxy", true, restConnections, setup.log
 	c.Origins = setup.settings.List("rest.access.control.allow.origin")
@@ -81,7 +83,7 @@ func (s *restServer) pause() (resume func()) {
 }
 
 // newSchemas implements rest.Config.Schemas.
-func (s *restSetup) newSchemas() func(*web.Place) *schemas.Client {
+func (s *RESTSetup) newSchemas() func(*web.Place) *schemas.Client {
 	var shared *schemas.Client
 	if len(s.registry) > 0 {
 		shared = schemas.New(remote.Config{URLs: s.registry, Transport: s.registryTransport,
@@ -95,7 +97,7 @@ func (s *restSetup) newSchemas() func(*web.Place) *schemas.Client {
 	}
 }
 
-func v2Config(setup *restSetup, address string) v2.Config {
+func v2Config(setup *RESTSetup, address string) v2.Config {
 	settings := setup.settings
 	c := v2.Config{
 		Client:     setup.clients,
@@ -114,7 +116,7 @@ func v2Config(setup *restSetup, address string) v2.Config {
 }
 
 // advertisedURL returns the address for answers, or "" for the one that the client has used.
-func (s *restServer) advertisedURL(setup *restSetup) string {
+func (s *restServer) advertisedURL(setup *RESTSetup) string {
 	if all := setup.settings.List("rest.advertised.listeners"); len(all) > 0 {
 		return all[0]
 	}
@@ -149,4 +151,22 @@ func (s *restServer) Close() {
 	}
 	s.setup.audit.Close()
 	s.setup.tokens.Close()
+}
+
+// RunREST serves the API until ctx ends.
+func RunREST(ctx context.Context, p Process, setup *RESTSetup) error {
+	s, err := listenForREST(setup)
+	if err != nil {
+		return err
+	}
+	defer s.Close()
+	s.start()
+	for _, url := range s.http.URLs() {
+		fmt.Fprintf(p.Out, "REST proxy: %s is a client of %s\n", url, setup.cluster)
+	}
+	if container.IsContainer(p.Environ) {
+		container.AnnounceService(p.Out)
+	}
+	<-ctx.Done()
+	return nil
 }

@@ -1,4 +1,4 @@
-package main
+package services
 
 import (
 	"cmp"
@@ -28,8 +28,8 @@ import (
 // restPrefix is what the settings of a REST proxy begin with in the file of a broker.
 const restPrefix = "rest."
 
-// restSetup says how a REST proxy serves its clients and reaches its cluster.
-type restSetup struct {
+// RESTSetup says how a REST proxy serves its clients and reaches its cluster.
+type RESTSetup struct {
 	cluster   string // for messages
 	settings  *config.Static
 	registry  []string  // the addresses of the schema registry
@@ -52,28 +52,36 @@ type restSetup struct {
 // registryUser is the config with the user of the console and the REST proxy at another registry.
 const registryUser = "schema.registry.basic.auth.user.info"
 
-// resolve reads the settings of weir rest. isGiven reports whether the command line has a flag.
-func (f *restFlags) resolve(log *slog.Logger, isGiven func(flag string) bool) (*restSetup, error) {
-	all, err := client.Load(f.file)
+// RESTOptions has the flags of weir rest, and its environment.
+type RESTOptions struct {
+	File, ClientFile         string
+	Sets                     []string
+	Server, Listen, Registry string
+	Environ                  []string
+}
+
+// Resolve reads the settings of weir rest. isGiven reports whether the command line has a flag.
+func (f *RESTOptions) Resolve(log *slog.Logger, isGiven func(flag string) bool) (*RESTSetup, error) {
+	all, err := client.Load(f.File)
 	if err != nil {
-		return nil, fmt.Errorf("cannot read %s: %w", f.file, err)
+		return nil, fmt.Errorf("cannot read %s: %w", f.File, err)
 	}
-	if _, err := config.FromSets(f.sets); err != nil {
+	if _, err := config.FromSets(f.Sets); err != nil {
 		return nil, err
 	}
-	if container.IsContainer(f.environ) {
+	if container.IsContainer(f.Environ) {
 		all.Default("listeners", "http://0.0.0.0:8082")
 	}
-	all.Merge(client.Properties(confluent.FromEnv(f.environ, "KAFKA_REST_")))
-	all.Merge(restEnvironment(f.environ))
-	all.Merge(client.ParsePairs(f.sets))
+	all.Merge(client.Properties(confluent.FromEnv(f.Environ, "KAFKA_REST_")))
+	all.Merge(restEnvironment(f.Environ))
+	all.Merge(client.ParsePairs(f.Sets))
 	if port, ok := all["port"]; ok {
 		all.Default("listeners", ":"+port)
 		delete(all, "port")
 	}
-	shared, err := client.Load(f.clientFile)
+	shared, err := client.Load(f.ClientFile)
 	if err != nil {
-		return nil, fmt.Errorf("cannot read %s: %w", f.clientFile, err)
+		return nil, fmt.Errorf("cannot read %s: %w", f.ClientFile, err)
 	}
 	if server, ok := shared["bootstrap.servers"]; ok {
 		all.Default("bootstrap.servers", server)
@@ -81,24 +89,24 @@ func (f *restFlags) resolve(log *slog.Logger, isGiven func(flag string) bool) (*
 	if connect := all["zookeeper.connect"]; connect != "" && all["bootstrap.servers"] == "" && !isGiven("bootstrap-server") {
 		delete(all, "zookeeper.connect")
 		protocol := cmp.Or(all["client.security.protocol"], shared["security.protocol"])
-		if all["bootstrap.servers"], err = serviceBrokers(log, connect, protocol, f.server); err != nil {
+		if all["bootstrap.servers"], err = FindBrokers(log, connect, protocol, f.Server); err != nil {
 			return nil, fmt.Errorf("%w. To connect without ZooKeeper, set bootstrap.servers", err)
 		}
 	}
 	for flag, setting := range map[string]struct{ name, value string }{
-		"bootstrap-server": {"bootstrap.servers", f.server},
-		"listen":           {"listeners", f.listen},
-		"schema-registry":  {"schema.registry.url", f.registry},
+		"bootstrap-server": {"bootstrap.servers", f.Server},
+		"listen":           {"listeners", f.Listen},
+		"schema-registry":  {"schema.registry.url", f.Registry},
 	} {
 		all.Default(setting.name, setting.value)
 		if isGiven(flag) {
 			all[setting.name] = setting.value
 		}
 	}
-	s := &restSetup{cluster: all["bootstrap.servers"], log: log}
+	s := &RESTSetup{cluster: all["bootstrap.servers"], log: log}
 	shared["bootstrap.servers"] = s.cluster
 	delete(all, "bootstrap.servers")
-	if err := s.resolveOwn(all, cmp.Or(f.file, "the command line")); err != nil {
+	if err := s.resolveOwn(all, cmp.Or(f.File, "the command line")); err != nil {
 		return nil, err
 	}
 	for name, value := range all {
@@ -107,7 +115,7 @@ func (f *restFlags) resolve(log *slog.Logger, isGiven func(flag string) bool) (*
 			delete(all, name)
 		}
 	}
-	if err := s.resolveSecurity(all, shared, f.environ); err != nil {
+	if err := s.resolveSecurity(all, shared, f.Environ); err != nil {
 		return nil, err
 	}
 	s.resolveRegistry(all)
@@ -131,7 +139,7 @@ func restEnvironment(environ []string) client.Properties {
 
 // resolveOwn takes the settings of the proxy itself out of all settings. In a broker, the same
 // settings have a prefix, and the same rules.
-func (s *restSetup) resolveOwn(all client.Properties, origin string) error {
+func (s *RESTSetup) resolveOwn(all client.Properties, origin string) error {
 	own := map[string]string{}
 	for name, value := range all {
 		if config.Lookup(config.BrokerScope, restPrefix+name) != nil {
@@ -157,7 +165,7 @@ func (s *restSetup) resolveOwn(all client.Properties, origin string) error {
 
 // resolveClients reads the settings of the Kafka clients, and warns of those that have no effect.
 // shared has the settings of all clients.
-func (s *restSetup) resolveClients(all, shared client.Properties) error {
+func (s *RESTSetup) resolveClients(all, shared client.Properties) error {
 	producer := client.Properties{}
 	consumer := client.Properties{}
 	for _, name := range slices.Sorted(maps.Keys(all)) {
@@ -182,7 +190,7 @@ func (s *restSetup) resolveClients(all, shared client.Properties) error {
 }
 
 // clientOptions returns the options of a Kafka client, which are known to be valid.
-func (s *restSetup) clientOptions(p client.Properties) ([]kgo.Opt, error) {
+func (s *RESTSetup) clientOptions(p client.Properties) ([]kgo.Opt, error) {
 	if s.passesOn { // the caller's connections are secured already
 		p = maps.Clone(p)
 		p["security.protocol"] = config.Plaintext.String()
@@ -204,7 +212,7 @@ func isConsumerSetting(name string) bool {
 		strings.HasPrefix(name, "security.")
 }
 
-func (s *restSetup) resolveProducer(own, shared client.Properties) error {
+func (s *RESTSetup) resolveProducer(own, shared client.Properties) error {
 	if len(own) == 0 {
 		return nil
 	}
@@ -232,7 +240,7 @@ func (s *restSetup) resolveProducer(own, shared client.Properties) error {
 	return cmp.Or(err, kgo.ValidateOpts(append(slices.Clip(s.producer), kgo.RecordDeliveryTimeout(0))...))
 }
 
-func (s *restSetup) resolveConsumer(own, shared client.Properties) error {
+func (s *RESTSetup) resolveConsumer(own, shared client.Properties) error {
 	if reset := own["auto.offset.reset"]; reset != "" {
 		var err error
 		if s.instances.Reset, err = v2.ParseReset(reset); err != nil {

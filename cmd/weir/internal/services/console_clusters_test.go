@@ -1,4 +1,4 @@
-package main
+package services
 
 import (
 	"io"
@@ -12,16 +12,6 @@ import (
 	"weir/broker/brokertest"
 )
 
-// writeFile creates a file of a test, and returns its path.
-func writeFile(t *testing.T, name, text string) string {
-	t.Helper()
-	path := filepath.Join(t.TempDir(), name)
-	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	return path
-}
-
 // The console shows the clusters of a file, each with its own login. No page has a password.
 func TestClustersOfFile(t *testing.T) {
 	open := brokertest.Start(t)
@@ -34,7 +24,7 @@ func TestClustersOfFile(t *testing.T) {
 		"sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required username=\"ada\" password=\"hush\";\n")
 	list := writeFile(t, "clusters.yaml", "clusters:\n  - name: staging\n    bootstrap-server: "+open.Addr()+
 		"\n  - name: production\n    bootstrap-server: "+secured.Addr()+"\n    command-config: "+login+"\n    read-only: true\n")
-	all, err := readClusters(list, false)
+	all, err := ReadClusters(list, false)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -67,8 +57,18 @@ func TestWrongListsOfClusters(t *testing.T) {
 		"clusters:\n  - name: a\n":                                                         `cluster 1 ("a"): add bootstrap-server`,
 		"clusters:\n  - name: a\n    bootstrap-server: x:1\n    command-config: nowhere\n": "file nowhere does not exist",
 	} {
-		if _, err := readClusters(writeFile(t, "clusters.yaml", text), false); err == nil || !strings.Contains(err.Error(), want) {
+		if _, err := ReadClusters(writeFile(t, "clusters.yaml", text), false); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s\ngot %v, want %s", text, err, want)
 		}
 	}
+}
+
+// writeFile creates a file of a test, and returns its path.
+func writeFile(t *testing.T, name, text string) string {
+	t.Helper()
+	path := filepath.Join(t.TempDir(), name)
+	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	return path
 }

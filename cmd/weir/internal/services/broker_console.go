@@ -1,4 +1,4 @@
-package main
+package services
 
 import (
 	"cmp"
@@ -20,7 +20,7 @@ import (
 
 // console returns the handler for the web console, which shows the cluster of this broker. The
 // console is a Kafka client for each caller, so the brokers check their permissions.
-func (b *running) console(s *config.Static, log *slog.Logger) http.Handler {
+func (b *Embedded) console(s *config.Static, log *slog.Logger) http.Handler {
 	if err := cmp.Or(b.siteErr, b.entry.checkConsoleDemands()); err != nil {
 		log.Error("this broker has no console", "error", err.Error())
 		return unavailable(err)
@@ -62,7 +62,7 @@ func unavailable(reason error) http.Handler {
 }
 
 // consoleSetup configures the console of a broker that has started.
-func (b *running) consoleSetup(s *config.Static, log *slog.Logger) (c console.Config, err error) {
+func (b *Embedded) consoleSetup(s *config.Static, log *slog.Logger) (c console.Config, err error) {
 	if c.Gate, err = b.entry.consoleGate(); err != nil {
 		return c, err
 	}

@@ -1,8 +1,7 @@
-package main
+package services
 
 import (
 	"cmp"
-	"context"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -11,7 +10,6 @@ import (
 	"net/http/pprof"
 	"os"
 	"slices"
-	"sync/atomic"
 
 	"github.com/klauspost/compress/gzhttp"
 	"github.com/klauspost/compress/gzip"
@@ -22,45 +20,14 @@ import (
 	"weir/broker"
 	"weir/broker/api"
 	"weir/broker/control"
-	"weir/cmd/weir/schemas"
 	"weir/config"
 	"weir/internal/audit"
 	"weir/security/acl"
 	"weir/web"
 )
 
-// running is the broker of this process. It is empty until the broker has started.
-type running struct {
-	first    atomic.Pointer[broker.Broker]
-	started  chan struct{}   // closed when the broker has started
-	entry    *entry          // set by serveBroker
-	site     consoleSite     // likewise
-	siteErr  error           // likewise: why the console's configs keep it closed
-	registry *schemas.Server // does not change after the start; nil without a registry
-	rest     *restServer     // nor does this; nil without a REST proxy
-}
-
-func (b *running) store(now *broker.Broker) {
-	b.entry.Start(now)
-	b.first.Store(now)
-	close(b.started)
-}
-
-// Load returns the broker, or nil until it has started. The control API can leave it stopped.
-func (b *running) Load() *broker.Broker { return b.first.Load() }
-
-// await returns the broker when it has started.
-func (b *running) await(ctx context.Context) (*broker.Broker, error) {
-	select {
-	case <-b.started:
-		return b.Load(), nil
-	case <-ctx.Done():
-		return nil, errors.New("the broker is starting")
-	}
-}
-
 // brokerPages lists all pages that a broker serves over HTTP. To add a page, add a line.
-func brokerPages(s *config.Static, b *running, log *slog.Logger) []web.Page {
+func brokerPages(s *config.Static, b *Embedded, log *slog.Logger) []web.Page {
 	// A page of another port of this host must not change anything. The console has its own check.
 	foreign := http.NewCrossOriginProtection()
 	pages := []web.Page{
@@ -90,7 +57,7 @@ func testEvent(operation string) audit.Event {
 }
 
 // control serves the control API.
-func (b *running) control(w http.ResponseWriter, r *http.Request) {
+func (b *Embedded) control(w http.ResponseWriter, r *http.Request) {
 	now, err := b.await(r.Context())
 	if err != nil {
 		return
@@ -132,20 +99,11 @@ func (e *entry) protectMetrics(metrics http.Handler) http.Handler {
 	})
 }
 
-// controlURL returns the address of a broker's control API, or nil if it has none.
-func controlURL(b *broker.Broker, pages *web.Server) *string {
-	base := firstURL(pages.URLs())
-	if base == nil || b.Control() == nil {
-		return nil
-	}
-	return new(*base + b.Control().Path())
-}
-
 // healthz answers as long as the process runs.
 func healthz(w http.ResponseWriter, _ *http.Request) { fmt.Fprintln(w, "ok") }
 
 // readyz selects its check by a parameter, not a path, so that a probe also works with earlier versions.
-func (b *running) readyz(w http.ResponseWriter, r *http.Request) {
+func (b *Embedded) readyz(w http.ResponseWriter, r *http.Request) {
 	health := (*broker.Broker).CheckReady
 	if r.URL.Query().Get("exclude") == "controller" {
 		health = (*broker.Broker).CheckServing
@@ -155,7 +113,7 @@ func (b *running) readyz(w http.ResponseWriter, r *http.Request) {
 
 // check serves a page that is "ok" if a check of the broker succeeds. Otherwise the page has status
 // 503 and the reason.
-func (b *running) check(health func(*broker.Broker) error) http.Handler {
+func (b *Embedded) check(health func(*broker.Broker) error) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		now := b.Load()
 		if now == nil {
@@ -174,7 +132,7 @@ func (b *running) check(health func(*broker.Broker) error) http.Handler {
 // The format is always text, because the broker does not write the other formats that a client may
 // prefer. Prometheus accepts gzip, which makes the page about twenty times smaller. The page is
 // compressed while it is written, because a broker with many partitions has tens of megabytes.
-func (b *running) metrics() http.Handler {
+func (b *Embedded) metrics() http.Handler {
 	registry := prometheus.NewRegistry()
 	registry.MustRegister(collectors.NewGoCollector(),
 		collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
@@ -193,7 +151,7 @@ func (b *running) metrics() http.Handler {
 
 // serveBroker opens the HTTP listener of a broker. It returns an error for addresses that the user
 // has set and that cannot be bound. Invalid configs of the console or of HTTPS only keep those closed.
-func serveBroker(s *config.Static, b *running, log *slog.Logger) (_ *web.Server, err error) {
+func serveBroker(s *config.Static, b *Embedded, log *slog.Logger) (_ *web.Server, err error) {
 	if b.entry, err = newEntry(s, log); err != nil {
 		return nil, err
 	}

@@ -1,4 +1,4 @@
-package main
+package services
 
 import (
 	"cmp"
@@ -14,10 +14,13 @@ import (
 	"weir/internal/zookeeper"
 )
 
-// serviceBrokers waits for the bootstrap servers of a schema registry or REST proxy that has only
+// zooKeeperWait is how long a service waits for a broker to register.
+const zooKeeperWait = time.Minute
+
+// FindBrokers waits for the bootstrap servers of a schema registry or REST proxy that has only
 // ZooKeeper's address. If ZooKeeper yields none, a running broker at the default address is used: it may
 // be Kafka, or a single Weir broker whose ZooKeeper was removed.
-func serviceBrokers(log *slog.Logger, connect, protocol, defaultServer string) (string, error) {
+func FindBrokers(log *slog.Logger, connect, protocol, defaultServer string) (string, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), zooKeeperWait)
 	defer cancel()
 	log.Info("looking for brokers in ZooKeeper", "zookeeper", connect)

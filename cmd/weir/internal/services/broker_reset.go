@@ -1,4 +1,4 @@
-package main
+package services
 
 import (
 	"context"
@@ -15,7 +15,7 @@ import (
 const resetTimeout = time.Minute
 
 // reset serves POST /reset.
-func (b *running) reset(s *config.Static) http.HandlerFunc {
+func (b *Embedded) reset(s *config.Static) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		if err := ephemeral.CheckReset(s); err != nil {
 			http.Error(w, err.Error(), http.StatusForbidden)
@@ -43,7 +43,7 @@ func (b *running) reset(s *config.Static) http.HandlerFunc {
 
 // resetAll resets the brokers of this process and its services. The caller has asked
 // ephemeral.CheckReset.
-func (b *running) resetAll(ctx context.Context, now *broker.Broker, options broker.ResetOptions) error {
+func (b *Embedded) resetAll(ctx context.Context, now *broker.Broker, options broker.ResetOptions) error {
 	// If the client disconnects, the reset must still complete.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), resetTimeout)
 	defer cancel()

@@ -1,4 +1,4 @@
-package main
+package services
 
 import (
 	"log/slog"
@@ -74,8 +74,9 @@ func TestBusyPort(t *testing.T) {
 			t.Fatal(err)
 		}
 		var log strings.Builder
-		r, err := listenForBroker(s, newRunning(t, s), nil, slog.New(slog.NewTextHandler(&log, nil)))
-		if isDefault && (err != nil || r.Server != nil ||
+		b := newRunning(t, s)
+		err = b.listenForRegistry(s, nil, slog.New(slog.NewTextHandler(&log, nil)))
+		if isDefault && (err != nil || b.registry != nil ||
 			!strings.Contains(log.String(), "no schema registry")) {
 			t.Errorf("with the default port: %v, %s", err, log.String())
 		}
