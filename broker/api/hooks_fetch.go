@@ -134,7 +134,7 @@ func (h hooks) onFetchFinished(p *fetchPart) (mustWithdraw bool) {
 		h.s.Observer.OutOfRange(h.observed, p.id, p.req.Offset)
 	}
 	if p.res.Records.Size > 0 && !mustWithdraw {
-		h.s.Observer.Delivered(h.observed, p.id, p.name, p.req.Offset)
+		h.s.Observer.Delivered(h.observed, p.id, p.name, p.req.Offset, p.res.HighWatermark)
 	}
 	return mustWithdraw
 }

@@ -29,9 +29,10 @@ type Conn struct {
 	samples      int
 	plainRecords int // without a producer id
 	plainTopic   string
-	// delivered has the offset of the last Fetch that got records, since the round deliveredSince.
-	delivered      map[partition.ID]int64
+	// delivered has the last Fetch that got records, since the round deliveredSince.
+	delivered      map[partition.ID]delivery
 	deliveredSince int64
+	isClosed       bool // a Fetch can finish later
 	// committed has the topics that the client reads with read_committed. A change needs both locks.
 	committed map[topicKey]struct{}
 
@@ -39,6 +40,9 @@ type Conn struct {
 	members map[memberKey]struct{}
 	left    map[uint64]findings.Timeout // by the hash of the group; see Departed
 }
+
+// delivery is the offset of a Fetch, and the partition's high watermark in its response.
+type delivery struct{ offset, end int64 }
 
 type identity struct {
 	findings.Client
@@ -92,8 +96,10 @@ func (o *Observer) Closed(c *Conn) {
 	defer c.mu.Unlock()
 	o.mu.Lock()
 	defer o.mu.Unlock()
+	c.isClosed = true
 	o.forgetMembers(c)
 	delete(o.committedReaders, c)
+	delete(o.consumers, c)
 	if 0 < c.plainRecords && c.plainRecords < findings.FewRecords && o.cfg.Image().Topic(c.plainTopic) != nil {
 		// Each broker counts for itself, because nothing relates a producer's connections.
 		o.rules.NoteProducerUse(o.cfg.Now(), findings.ProducerUse{

@@ -111,9 +111,9 @@ func (o *Observer) OutOfRange(c *Conn, id partition.ID, offset int64) {
 	o.rules.NoteLoss(o.cfg.Now(), who, offset, expired)
 }
 
-// Delivered records that a consumer gets records from an offset. While the consumer advances, it
-// neither allocates nor takes the observer's lock. The observer keeps topic.
-func (o *Observer) Delivered(c *Conn, id partition.ID, topic string, offset int64) {
+// Delivered records that a consumer gets records from an offset of a partition that ends at end. While
+// the consumer advances, it neither allocates nor takes the observer's lock. The observer keeps topic.
+func (o *Observer) Delivered(c *Conn, id partition.ID, topic string, offset, end int64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	last, ok := c.delivered[id]
@@ -122,13 +122,16 @@ func (o *Observer) Delivered(c *Conn, id partition.ID, topic string, offset int6
 		if c.delivered != nil && o.rounds.Load()-c.deliveredSince < keptRounds {
 			return
 		}
-		c.delivered, c.deliveredSince = map[partition.ID]int64{}, o.rounds.Load()
+		c.delivered, c.deliveredSince = map[partition.ID]delivery{}, o.rounds.Load()
 	}
-	if c.delivered[id] = offset; ok && offset > last {
+	if c.delivered[id] = (delivery{offset, end}); ok && offset > last.offset {
 		return
 	}
 	o.mu.Lock()
 	defer o.mu.Unlock()
+	if !c.isClosed {
+		o.consumers[c] = struct{}{}
+	}
 	who := findings.NewReader(c.client(), findings.Partition{Topic: topic, Index: id.Partition})
 	o.rules.NoteDelivery(o.cfg.Now(), who, offset, ok)
 }

@@ -165,6 +165,7 @@ func (o *Observer) respond(ctx context.Context, q *Request) (resp Response) {
 	}
 	if q.WantsFacts && len(q.Questions) > 0 {
 		o.addHolds(img, q.Questions, resp.Answers)
+		o.addDeliveries(img, q.Questions, resp.Answers)
 	}
 	o.mu.Lock()
 	defer o.mu.Unlock()

@@ -1,6 +1,7 @@
 package observer
 
 import (
+	"maps"
 	"slices"
 
 	"weir/controller"
@@ -50,6 +51,27 @@ func (o *Observer) addHolds(img *controller.Image, questions []findings.Question
 	for i, q := range questions {
 		if t, ok := open[q.Partition]; ok && answers[i] != nil && waits[[3]string{q.ClientID, q.Host, q.Topic}] {
 			answers[i].Hold = o.rules.HoldOf(o.cfg.Now(), t)
+		}
+	}
+}
+
+// addDeliveries adds to the answers how far open connections have got records.
+func (o *Observer) addDeliveries(img *controller.Image, questions []findings.Question, answers []*findings.Answer) {
+	o.mu.Lock()
+	conns := slices.Collect(maps.Keys(o.consumers))
+	o.mu.Unlock()
+	ends := map[findings.Reader]int64{}
+	for _, c := range conns {
+		c.mu.Lock()
+		for id, d := range c.delivered {
+			who := findings.NewReader(c.client(), findings.Partition{Topic: nameOf(img, topicKey{id: id.Topic}), Index: id.Partition})
+			ends[who] = max(ends[who], d.end)
+		}
+		c.mu.Unlock()
+	}
+	for i, q := range questions {
+		if answers[i] != nil {
+			answers[i].DeliveredTo = ends[q.Reader]
 		}
 	}
 }

@@ -68,6 +68,7 @@ type Observer struct {
 	members map[memberKey]membership
 	// committedReaders has the connections that read with read_committed.
 	committedReaders map[*Conn]struct{}
+	consumers        map[*Conn]struct{} // the connections that have got records
 	batches          []sampledBatch
 	uses             map[int64]findings.ProducerUse
 	facts            []findings.Finding // of the last round that a query waited for
@@ -87,7 +88,7 @@ func New(c Config) *Observer {
 		cfg: c, times: times, rules: findings.New(times),
 		work: make(chan struct{}, 1), queries: make(chan chan struct{}),
 		members: map[memberKey]membership{}, committedReaders: map[*Conn]struct{}{},
-		uses: map[int64]findings.ProducerUse{},
+		consumers: map[*Conn]struct{}{}, uses: map[int64]findings.ProducerUse{},
 	}
 }
 

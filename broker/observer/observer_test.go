@@ -118,7 +118,7 @@ func TestSteadyRequestsDoNotAllocate(t *testing.T) {
 			o.Produced(c, topic, 0, 0, batch, &txnID)
 			o.Fetched(c, time.Now(), fetch, func(string) bool { return true })
 			offset++
-			o.Delivered(c, partition.ID{}, "orders", offset)
+			o.Delivered(c, partition.ID{}, "orders", offset, offset+1)
 			o.Member(c, time.Now(), "billing", "m", false)
 		}
 	}

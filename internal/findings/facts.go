@@ -15,6 +15,7 @@ const (
 	MissingTopic         Name = "missing-topic"
 	UnassignedPartitions Name = "unassigned-partitions"
 	RepeatedDelivery     Name = "repeated-delivery"
+	UncommittedDelivery  Name = "uncommitted-delivery"
 	NothingCommitted     Name = "nothing-committed"
 	RejectedRequests     Name = "rejected-requests"
 	DroppedCommit        Name = "dropped-commit"
@@ -79,6 +80,7 @@ func (r *Rules) Facts(now time.Time, p Present) (all []Finding, overflowed bool)
 		l.addMembers(g, p.IsConnected)
 		l.addSubscriptions(g, p.Partitions)
 		l.addAssignments(g, answers)
+		r.addPending(l, g, answers)
 	}
 	r.addRepeats(l, answers)
 	r.addSplitKeys(l)

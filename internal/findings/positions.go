@@ -40,6 +40,9 @@ type Answer struct {
 	Reading
 	Repeat *Delivery `json:"repeat,omitempty"`
 	Hold   *Hold     `json:"hold,omitempty"` // only if the coordinator wants facts
+	// DeliveredTo is the end of the partition when an open connection of the client last got records
+	// from it, or 0. It is set only if the coordinator wants facts.
+	DeliveredTo int64 `json:"deliveredTo,omitempty"`
 }
 
 type positionKey struct {
@@ -53,6 +56,7 @@ type position struct {
 	committed int64     // at the last evaluation or OffsetFetch, or -1
 	starting  bool      // an OffsetFetch at since waits for the first Fetch
 	isNew     bool      // that OffsetFetch found no offset
+	readsAll  bool      // the client then did not look up an end behind existing records
 	conn      uint64    // of the last OffsetFetch that found none
 	lostTo    int64     // losses below this offset are counted
 	assigned  *Assignment
@@ -66,12 +70,13 @@ type position struct {
 	expired time.Duration // for how long retention has been past committed, or -1
 	starts  int           // the connections on which the client has learned committed
 	starter uint64        // the last of them
+	pending pending
 }
 
 func (p *position) setCommitted(offset int64) {
 	if offset != p.committed {
 		p.committed, p.floor, p.end, p.growing, p.record, p.expired = offset, offset, -1, -1, -1, -1
-		p.starts, p.starter = 0, 0
+		p.starts, p.starter, p.pending = 0, 0, pending{}
 	}
 }
 
@@ -154,10 +159,14 @@ func (r *Rules) Questions(now time.Time, groups []Group) []Question {
 // in Times.Stall, as Kafka Connect does by default.
 func (r *Rules) patience() time.Duration { return r.times.Stall + r.times.Interval()/2 }
 
+func (r *Rules) needsRecord(p *position) bool { return p.record < 0 && p.growing >= r.times.Stall/2 }
+
 func (r *Rules) question(k positionKey, p *position) Question {
 	q := Question{Reader: NewReader(p.client, k.Partition), ProbeFrom: -1}
-	if p.record < 0 && p.growing >= r.times.Stall/2 {
+	if r.needsRecord(p) {
 		q.ProbeFrom = p.committed
+	} else if r.needsProbe(&p.pending) {
+		q.ProbeFrom = p.floor
 	}
 	return q
 }
@@ -177,6 +186,9 @@ func (r *Rules) EvaluateGroups(now time.Time, groups []Group, answers map[Questi
 		}
 		if p.assigned != nil {
 			p.setCommitted(p.assigned.Committed)
+			if ok {
+				r.checkPending(p, &a, elapsed)
+			}
 			var loop *Delivery
 			if r.isLooping(p, a.Repeat) {
 				loop = a.Repeat
@@ -185,6 +197,8 @@ func (r *Rules) EvaluateGroups(now time.Time, groups []Group, answers map[Questi
 				key := findingKey{group: k.group, topic: k.Topic}
 				stuck[key] = append(stuck[key], stuckPartition{k.Index, a.End, loop, p})
 			}
+		} else {
+			p.pending = pending{} // the next member gets its own time
 		}
 		again = again || p.assigned != nil || p.starting
 		p.assigned = nil
@@ -209,11 +223,12 @@ func (r *Rules) checkStart(now time.Time, k positionKey, p *position, a *Answer)
 	if first < 0 || a.Lookups[first].Lowest < 0 {
 		return
 	}
-	p.starting = false
+	p.starting, p.readsAll = false, false
 	if a.Lookups[first].At.Sub(p.since) > lookupDelay || first == 0 && len(a.Lookups) == keptEvents {
 		return
 	}
 	lookups, start := a.Lookups[first:], a.Lookups[first].Lowest
+	p.readsAll = start <= a.Start && !slices.ContainsFunc(lookups, func(l Lookup) bool { return l.Latest > a.Start })
 	if start <= a.Start || !slices.ContainsFunc(lookups, func(l Lookup) bool { return l.Latest == start }) ||
 		slices.ContainsFunc(lookups, func(l Lookup) bool { return l.Lowest >= 0 && l.Lowest < start }) {
 		return
@@ -305,7 +320,7 @@ func (r *Rules) checkStall(now time.Time, k positionKey, p *position, a *Answer,
 	case a.End <= p.end:
 		return false
 	}
-	if r.question(k, p).ProbeFrom >= 0 {
+	if r.needsRecord(p) {
 		if p.record = a.Probed; p.record < 0 {
 			p.end, p.growing = a.End, -1
 			return false

@@ -12,11 +12,12 @@ type groupScene struct {
 	answer Answer
 	// hasRecords is false if only markers and aborted records are unread.
 	hasRecords bool
+	answers    map[Question]Answer // of the last round
 }
 
 func newGroupScene(t *testing.T, committed, end int64) *groupScene {
 	member := Member{Client: rdClient, IsConnected: true, Topics: []string{"orders"}, Assigned: []Assignment{{orders, committed}}}
-	return &groupScene{newScene(t), Group{"billing", true, []Member{member}, 1}, Answer{End: end}, true}
+	return &groupScene{newScene(t), Group{"billing", true, []Member{member}, 1}, Answer{End: end}, true, nil}
 }
 
 func (s *groupScene) commit(offset int64) { s.group.Members[0].Assigned[0].Committed = offset }
@@ -35,7 +36,7 @@ func (s *groupScene) run(d time.Duration, perRound int64) (again bool) {
 			a.Repeat = s.RepeatOf(s.now, q.Reader)
 			answers[q] = a
 		}
-		again = s.EvaluateGroups(s.now, groups, answers)
+		again, s.answers = s.EvaluateGroups(s.now, groups, answers), answers
 	}
 	return again
 }

@@ -24,7 +24,14 @@ func clientInstance(kind string, c Client) string { return kind + " " + c.String
 // names that the user may see, only if a topic is missing.
 func NewReport(all []Finding, topics func() []string) Report {
 	r, subscribed := Report{users: map[[2]string]bool{}}, map[[2]string]bool{}
+	stuck, warned := map[[2]string]bool{}, map[[3]string]bool{} // by group, topic and evidence
 	for _, f := range all {
+		if f.Name == StuckOffset || f.Name == RepeatedDelivery {
+			stuck[[2]string{f.Group, f.Topic}] = true
+		}
+		if f.Name == StuckOffset {
+			warned[[3]string{f.Group, f.Topic, f.Evidence}] = true
+		}
 		if f.Name == usesGroup {
 			r.users[[2]string{f.Group, f.Instance}] = true
 		} else if f.Name == MissingTopic && f.Group != "" {
@@ -32,6 +39,10 @@ func NewReport(all []Finding, topics func() []string) Report {
 		}
 	}
 	r.All = Merge(slices.DeleteFunc(all, func(f Finding) bool {
+		if f.Name == RepeatedDelivery && warned[[3]string{f.Group, f.Topic, f.Evidence}] ||
+			f.Name == UncommittedDelivery && stuck[[2]string{f.Group, f.Topic}] {
+			return true // it would repeat another text
+		}
 		return f.Name == usesGroup || f.Name == MissingTopic && f.Group == "" && subscribed[[2]string{f.Topic, f.Instance}]
 	}))
 	var names []string
@@ -52,19 +63,37 @@ func NewReport(all []Finding, topics func() []string) Report {
 // OfGroup returns what concerns a group that reads these topics: its own findings, the failed requests
 // of its clients, and what keeps records of the topics from it.
 func (r Report) OfGroup(group string, topics []string) []Finding {
-	return slices.DeleteFunc(slices.Clone(r.All), func(f Finding) bool {
-		_, client, _ := strings.Cut(f.Instance, " ")
-		switch isUser := r.users[[2]string{group, client}]; {
-		case f.Group != "":
-			return f.Group != group
-		case f.Name == MissingTopic:
-			return !isUser
-		case f.Name == RejectedRequests:
-			return !isUser && !slices.Contains(topics, f.Topic)
-		}
-		return f.Name != OpenTransaction || !slices.Contains(topics, f.Topic)
-	})
+	return slices.DeleteFunc(slices.Clone(r.All), func(f Finding) bool { return !r.concerns(&f, group, topics) })
 }
+
+func (r Report) concerns(f *Finding, group string, topics []string) bool {
+	if f.Group != "" {
+		return f.Group == group
+	}
+	_, client, _ := strings.Cut(f.Instance, " ")
+	switch isUser := r.users[[2]string{group, client}]; f.Name {
+	case MissingTopic:
+		return isUser
+	case RejectedRequests:
+		return isUser || slices.Contains(topics, f.Topic)
+	}
+	return f.Name == OpenTransaction && slices.Contains(topics, f.Topic)
+}
+
+// Problems returns the names with which lists mark a group: those of its warnings, and of whatever says
+// that it does not get through its records. Other notices and facts are common in healthy groups.
+func (r Report) Problems(group string, topics []string) (names []string) {
+	for i := range r.All {
+		f := &r.All[i]
+		isProblem := f.Severity == Warning || f.Group != "" && slices.Contains(blocking, f.Name)
+		if isProblem && r.concerns(f, group, topics) && !slices.Contains(names, string(f.Name)) {
+			names = append(names, string(f.Name))
+		}
+	}
+	return names
+}
+
+var blocking = []Name{StuckOffset, RepeatedDelivery, UncommittedDelivery, MissingTopic, UnassignedPartitions}
 
 // IsDisconnected reports whether the findings of a group say that a member's connection is closed.
 func IsDisconnected(all []Finding, member string) bool {

@@ -1,0 +1,110 @@
+package findings
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+)
+
+func (s *groupScene) report() Report {
+	all, _ := s.List(s.now)
+	facts, _ := s.Facts(s.now, Present{
+		Groups: []Group{s.group}, Answers: s.answers,
+		Partitions:  func(string) int { return len(s.group.Members[0].Assigned) },
+		IsConnected: func(string, string) bool { return true },
+	})
+	return NewReport(append(all, facts...), nil)
+}
+
+func (s *groupScene) wantProblems(want ...string) {
+	s.Helper()
+	if r := s.report(); !slices.Equal(r.Problems("billing", []string{"orders"}), want) || r.Problems("other", []string{"orders"}) != nil {
+		s.Fatalf("want the problems %q in %v", want, r.All)
+	}
+}
+
+func TestHandlerHangsOnQuietTopic(t *testing.T) {
+	for _, committed := range []int64{2, -1} {
+		s := newGroupScene(t, committed, 5)
+		if s.answer.DeliveredTo = 5; committed < 0 {
+			s.start(1, -1, 0)
+		}
+		s.run(time.Minute, 0)
+		s.wantProblems()
+		s.run(15*time.Second, 0)
+		s.wantProblems("uncommitted-delivery")
+		if got := s.report().All; !strings.Contains(got[len(got)-1].Evidence, "no commit for 70 seconds") {
+			t.Errorf("got %v", got)
+		}
+		s.commit(3)
+		s.run(time.Second, 0)
+		s.wantProblems()
+	}
+}
+
+func TestHealthyConsumersHaveNoProblem(t *testing.T) {
+	// watch checks each round.
+	watch := func(s *groupScene, d time.Duration) {
+		for range d / s.times.Interval() {
+			s.run(time.Second, 0)
+			s.wantProblems()
+		}
+	}
+	for name, run := range map[string]func(s *groupScene){
+		"a commit each minute": func(s *groupScene) {
+			for i := range int64(3) {
+				watch(s, time.Minute)
+				s.commit(3 + i)
+			}
+		},
+		"one partition after the other": func(s *groupScene) {
+			m := &s.group.Members[0]
+			m.Assigned = append(m.Assigned, Assignment{Partition{"orders", 1}, 0})
+			for i := range int64(3) {
+				watch(s, 40*time.Second)
+				s.commit(3 + i)
+			}
+		},
+		"a record after an idle hour behind a marker": func(s *groupScene) {
+			s.hasRecords = false
+			watch(s, time.Hour)
+			s.hasRecords, s.answer.End, s.answer.DeliveredTo = true, 6, 6
+			watch(s, time.Minute)
+		},
+		"starts at the end, beside another with its client id": func(s *groupScene) {
+			s.commit(-1)
+			s.start(1, 5, 5)
+			s.start(1, -1, 0)
+			watch(s, time.Hour)
+		},
+		"paused before the record": func(s *groupScene) { s.answer.DeliveredTo = 2; watch(s, time.Hour) },
+		"the successor of one that hung": func(s *groupScene) {
+			s.run(2*time.Minute, 0)
+			s.group.Members[0].IsConnected = false
+			s.run(time.Second, 0)
+			s.group.Members[0].IsConnected = true
+			watch(s, time.Minute)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := newGroupScene(t, 2, 5)
+			s.answer.DeliveredTo = 5
+			run(s)
+		})
+	}
+}
+
+func TestLoopIsReportedOnce(t *testing.T) {
+	s := newGroupScene(t, 2, 5)
+	s.answer.DeliveredTo = 5
+	for i := range 9 {
+		s.NoteDelivery(s.now, NewReader(rdClient, orders), 2, i > 0)
+		if s.run(10*time.Second, 0); i == 3 {
+			s.wantProblems("repeated-delivery")
+		}
+	}
+	if all := s.report().All; len(all) != 1 || all[0].Name != StuckOffset {
+		t.Errorf("got %v, want only the warning", all)
+	}
+}
