@@ -150,7 +150,7 @@ func (c *Client) checkUnsubscribed(ctx context.Context, g Group, topic string) e
 		return Failure(int16(protocol.NonEmptyGroup), nil)
 	}
 	lags, err := c.GroupLags(ctx, []Group{g})
-	if err == nil && lags[0].subscribed()[topic] {
+	if err == nil && subscribed(lags[0].Members)[topic] {
 		return Failure(int16(protocol.GroupSubscribedToTopic), nil)
 	}
 	return err

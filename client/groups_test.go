@@ -43,7 +43,7 @@ func (l loading) Hooks() []filter.Hook {
 }
 
 // A committed offset can be beyond the end, for example after an unclean election. Such a partition
-// has no lag, and does not hide the lag of others.
+// has no known lag, and does not hide the lag of others.
 func TestLagIsNeverNegative(t *testing.T) {
 	c, err := New(Properties{"bootstrap.servers": brokertest.Start(t).Addr()}, Admin, io.Discard,
 		kgo.AllowAutoTopicCreation())
@@ -66,7 +66,7 @@ func TestLagIsNeverNegative(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	want := []GroupPartition{{Topic: "ahead", Committed: 5, End: 1}, {Topic: "behind", End: 1, Lag: 1}}
+	want := []GroupPartition{{Topic: "ahead", Committed: 5, End: 1, Lag: -1, OutOfRange: true}, {Topic: "behind", End: 1, Lag: 1}}
 	if !slices.Equal(lags[0].Partitions, want) || lags[0].Sum() != 1 {
 		t.Errorf("got %+v, want %+v", lags[0], want)
 	}

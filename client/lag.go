@@ -6,27 +6,34 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"sort"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+
+	"weir/internal/findings"
 )
 
 // GroupPartition has the progress of a group in one partition. A number is -1 if it is not known.
-// Without a committed offset, the lag is known only if the partition is empty.
+// Without a committed offset, the lag is known only if the partition is empty. With one beyond
+// the end, it is unknown: the consumer continues where auto.offset.reset says.
 type GroupPartition struct {
 	Topic     string `json:"topic"`
 	Partition int32  `json:"partition"`
 	Committed int64  `json:"committed"`
 	End       int64  `json:"end"`
 	Lag       int64  `json:"lag"`
+	// OutOfRange is set if the committed offset is beyond the end, or if records after it were deleted.
+	OutOfRange bool `json:"outOfRange,omitempty"`
 	// OldestUnread is the timestamp of the next record of the group. Only FindOldestUnread sets it.
 	OldestUnread time.Time `json:"oldestUnread,omitzero"`
 }
 
 // GroupLag has the progress of a group, or the error with which it could not be read.
 type GroupLag struct {
-	Partitions []GroupPartition // those with a committed offset, and those that members have or subscribe to
+	Partitions []GroupPartition // sorted; all of each topic that has a committed offset or that members read
 	Members    []GroupMember
 	Assignor   string
 	Unknown    int // number of partitions whose end is not known
@@ -37,6 +44,8 @@ type GroupLag struct {
 	Hidden             []string // topics that members read, and that the user may not describe
 	MembersErr         error    // if set, partitions without a committed offset can be missing
 	Err                error
+	// These count the partitions whose committed offset is after or before the log.
+	beyond, before int
 }
 
 // Sum returns the lag of the partitions for which it is known.
@@ -45,6 +54,55 @@ func (l *GroupLag) Sum() (sum int64) {
 		sum += max(0, p.Lag)
 	}
 	return sum
+}
+
+// IsExact reports whether Sum is the whole lag.
+func (l *GroupLag) IsExact() bool {
+	return l.Err == nil && l.MembersErr == nil && len(l.Hidden) == 0 &&
+		!slices.ContainsFunc(l.Partitions, func(p GroupPartition) bool { return p.Lag < 0 })
+}
+
+// AtMost returns the highest possible lag if only partitions without a committed offset make it
+// inexact, and otherwise 0.
+func (l *GroupLag) AtMost() int64 {
+	if l.Uncommitted == 0 || l.Unknown+l.beyond+len(l.Hidden) > 0 || l.MembersErr != nil || l.Err != nil {
+		return 0
+	}
+	return l.Sum() + l.UncommittedRecords
+}
+
+// FormatLag returns a lag for people. A lower bound of 0 is "unknown".
+func FormatLag(sum int64, isExact bool, number func(int64) string) string {
+	switch {
+	case isExact:
+		return number(sum)
+	case sum > 0:
+		return "at least " + number(sum)
+	}
+	return "unknown"
+}
+
+// Problem says in a few words why the group needs attention, or returns "". A partition without a
+// committed offset is no problem: each new group has some.
+func (l *GroupLag) Problem(group string, report findings.Report) string {
+	var all []string
+	if l.Err != nil {
+		all = append(all, "offsets unknown")
+	}
+	if l.Unknown > 0 {
+		all = append(all, plural(l.Unknown, "end offset")+" unknown")
+	}
+	if n := l.beyond + l.before; n > 0 {
+		all = append(all, plural(n, "offset")+" out of range")
+	}
+	return strings.Join(append(all, report.Problems(group, l.Topics())...), ", ")
+}
+
+// OfTopic returns the progress in one topic. Only its Partitions are set.
+func (l *GroupLag) OfTopic(topic string) GroupLag {
+	all := l.Partitions
+	all = all[sort.Search(len(all), func(i int) bool { return all[i].Topic >= topic }):]
+	return GroupLag{Partitions: all[:sort.Search(len(all), func(i int) bool { return all[i].Topic > topic })]}
 }
 
 // Doubt says why the lag can be more than Sum. It is "" if Sum is exact.
@@ -56,6 +114,9 @@ func (l *GroupLag) Doubt() string {
 	if l.Uncommitted > 0 {
 		reasons = append(reasons, "no offset is committed for "+plural(l.Uncommitted, "partition")+" with "+
 			plural(l.UncommittedRecords, "record"))
+	}
+	if l.beyond > 0 {
+		reasons = append(reasons, "the committed offset of "+plural(l.beyond, "partition")+" is beyond the end offset")
 	}
 	if len(l.Hidden) > 0 {
 		reasons = append(reasons, "the user lacks Describe on topic "+strings.Join(l.Hidden, ", "))
@@ -77,7 +138,7 @@ func plural[T int | int64](n T, what string) string {
 func (l *GroupLag) Topics() []string {
 	var topics []string
 	for _, p := range l.Partitions {
-		if !slices.Contains(topics, p.Topic) {
+		if len(topics) == 0 || topics[len(topics)-1] != p.Topic {
 			topics = append(topics, p.Topic)
 		}
 	}
@@ -86,52 +147,15 @@ func (l *GroupLag) Topics() []string {
 
 // GroupLags returns the progress of groups of any type, in the order of groups.
 func (c *Client) GroupLags(ctx context.Context, groups []Group) ([]GroupLag, error) {
-	admin := kadm.NewClient(c.Client)
-	var names []string
-	for _, g := range groups {
-		if !g.IsShare() {
-			names = append(names, g.ID)
-		}
-	}
-	var fetched kadm.FetchOffsetsResponses
-	if len(names) > 0 {
-		fetched = admin.FetchManyOffsets(ctx, names...)
-	}
-	memberships := c.memberships(ctx, groups)
-	lags := make([]GroupLag, len(groups))
-	offsets := make([]map[TopicPartition]*ShareOffset, len(groups)) // nil for a partition without a commit
+	all := c.readProgress(ctx, groups) // before the ends, so that no valid offset is beyond them
 	topics, uncommitted := map[string]bool{}, map[string]bool{}
-	for i, g := range groups {
-		m := memberships[g.ID]
-		lags[i] = GroupLag{Members: m.members, Assignor: m.assignor, MembersErr: m.err, Err: fetched[g.ID].Err}
-		offsets[i] = map[TopicPartition]*ShareOffset{}
-		for _, member := range m.members {
-			for _, p := range member.Assigned {
-				offsets[i][p] = nil
-			}
-		}
-		if g.IsShare() {
-			var shared map[TopicPartition]*ShareOffset
-			shared, lags[i].Err = c.ShareOffsets(ctx, g.ID)
-			maps.DeleteFunc(shared, func(_ TopicPartition, o *ShareOffset) bool { return o == nil })
-			maps.Copy(offsets[i], shared)
-		}
-		fetched[g.ID].Fetched.Each(func(o kadm.OffsetResponse) {
-			if lags[i].Err = cmp.Or(lags[i].Err, o.Err); o.At >= 0 {
-				offsets[i][TopicPartition{o.Topic, o.Partition}] = &ShareOffset{Start: o.At, Lag: -1}
-			}
-		})
-		for p, o := range offsets[i] {
-			if topics[p.Topic] = true; o == nil {
-				uncommitted[p.Topic] = true
-			}
-		}
+	for i := range all {
+		maps.Copy(topics, all[i].topics())
 	}
-	for i := range lags {
-		for topic := range lags[i].subscribed() {
-			if !topics[topic] {
-				topics[topic], uncommitted[topic] = true, true
-			}
+	maps.Copy(uncommitted, topics)
+	for i := range all {
+		for p := range all[i].offsets {
+			delete(uncommitted, p.Topic)
 		}
 	}
 	// Classic groups reveal their whole assignment, but only the offsets of topics that the user may describe.
@@ -141,45 +165,119 @@ func (c *Client) GroupLags(ctx context.Context, groups []Group) ([]GroupLag, err
 	}
 	for _, topic := range hidden {
 		delete(topics, topic)
-		delete(uncommitted, topic)
 	}
+	admin := kadm.NewClient(c.Client)
+	var starts kadm.ListedOffsets
+	var startsErr error
+	var listing sync.WaitGroup
+	listing.Go(func() { starts, startsErr = listPartially(ctx, admin.ListStartOffsets, topics) })
 	ends, err := listPartially(ctx, admin.ListEndOffsets, topics)
-	if err != nil {
+	listing.Wait()
+	if err := cmp.Or(err, startsErr); err != nil {
 		return nil, err
 	}
-	for i := range lags { // records also wait in partitions that no member has
-		for topic := range lags[i].subscribed() {
-			for index := range ends[topic] { // -1 stands for a topic that does not exist
-				if p := (TopicPartition{topic, index}); index >= 0 && offsets[i][p] == nil {
-					offsets[i][p], uncommitted[topic] = nil, true
-				}
-			}
-		}
-	}
-	starts, err := listPartially(ctx, admin.ListStartOffsets, uncommitted)
-	if err != nil {
-		return nil, err
-	}
-	for i := range lags {
-		for _, p := range SortedPartitions(offsets[i]) {
-			if topics[p.Topic] {
-				lags[i].add(p, offsets[i][p], starts, ends)
-			} else if !slices.Contains(lags[i].Hidden, p.Topic) {
-				lags[i].Hidden = append(lags[i].Hidden, p.Topic)
-			}
-		}
+	lags := make([]GroupLag, len(all))
+	for i := range all {
+		lags[i] = all[i].lag(starts, ends, hidden)
 	}
 	return lags, nil
 }
 
-func (l *GroupLag) subscribed() map[string]bool {
+// progress is what the coordinator of a group knows.
+type progress struct {
+	Group
+	membership
+	offsets    map[TopicPartition]*ShareOffset // none is nil
+	offsetsErr error
+}
+
+// parallelShareGroups limits the requests that are sent at the same time, one for each share group.
+const parallelShareGroups = 8
+
+// readProgress sends a coordinator one request for the offsets of all its groups, except for share groups.
+func (c *Client) readProgress(ctx context.Context, groups []Group) []progress {
+	all, memberships := make([]progress, len(groups)), c.memberships(ctx, groups)
+	var names []string
+	var reading sync.WaitGroup
+	slots := make(chan struct{}, parallelShareGroups)
+	for i, g := range groups {
+		p := &all[i]
+		if p.Group, p.membership = g, memberships[g.ID]; !g.IsShare() {
+			names = append(names, g.ID)
+			continue
+		}
+		slots <- struct{}{}
+		reading.Go(func() {
+			p.offsets, p.offsetsErr = c.ShareOffsets(ctx, g.ID)
+			maps.DeleteFunc(p.offsets, func(_ TopicPartition, o *ShareOffset) bool { return o == nil })
+			<-slots
+		})
+	}
+	reading.Wait()
+	if len(names) == 0 {
+		return all
+	}
+	fetched := kadm.NewClient(c.Client).FetchManyOffsets(ctx, names...)
+	for i := range all {
+		if p := &all[i]; !p.IsShare() {
+			p.offsets, p.offsetsErr = map[TopicPartition]*ShareOffset{}, fetched[p.ID].Err
+			fetched[p.ID].Fetched.Each(func(o kadm.OffsetResponse) {
+				if p.offsetsErr = cmp.Or(p.offsetsErr, o.Err); o.At >= 0 {
+					p.offsets[TopicPartition{o.Topic, o.Partition}] = &ShareOffset{Start: o.At, Lag: -1}
+				}
+			})
+		}
+	}
+	return all
+}
+
+// topics returns the topics that the group has offsets for, or that its members read.
+func (g *progress) topics() map[string]bool {
+	topics := subscribed(g.members)
+	for _, m := range g.members {
+		for _, p := range m.Assigned {
+			topics[p.Topic] = true
+		}
+	}
+	for p := range g.offsets {
+		topics[p.Topic] = true
+	}
+	return topics
+}
+
+func subscribed(members []GroupMember) map[string]bool {
 	topics := map[string]bool{}
-	for _, m := range l.Members {
+	for _, m := range members {
 		for _, topic := range m.subscribed {
 			topics[topic] = true
 		}
 	}
 	return topics
+}
+
+// lag is the only definition of a group's lag. hidden has the topics that the user may not describe.
+func (g *progress) lag(starts, ends kadm.ListedOffsets, hidden []string) GroupLag {
+	l := GroupLag{Members: g.members, Assignor: g.assignor, MembersErr: g.err, Err: g.offsetsErr}
+	partitions := slices.Collect(maps.Keys(g.offsets))
+	for _, m := range g.members {
+		partitions = append(partitions, m.Assigned...)
+	}
+	for topic := range g.topics() { // records also wait in partitions that no member has
+		for index := range ends[topic] {
+			if index >= 0 { // -1 stands for a topic that does not exist
+				partitions = append(partitions, TopicPartition{topic, index})
+			}
+		}
+	}
+	SortPartitions(partitions)
+	for _, p := range slices.Compact(partitions) {
+		if !slices.Contains(hidden, p.Topic) {
+			l.add(p, g.offsets[p], starts, ends)
+		} else if !slices.Contains(l.Hidden, p.Topic) {
+			l.Hidden = append(l.Hidden, p.Topic)
+		}
+	}
+	return l
 }
 
 // add adds a partition. offset is nil if the group has committed none.
@@ -191,20 +289,28 @@ func (l *GroupLag) add(p TopicPartition, offset *ShareOffset, starts, ends kadm.
 	if end, ok := ends.Lookup(p.Topic, p.Partition); ok && end.Err == nil {
 		row.End = end.Offset
 	}
-	records := row.End
+	var first int64
 	if start, ok := starts.Lookup(p.Topic, p.Partition); ok && start.Err == nil {
-		records -= start.Offset
+		first = start.Offset
 	}
 	switch {
 	case row.End < 0:
 		l.Unknown++
-	case offset != nil:
-		row.Lag = offset.lagTo(row.End)
-	case records <= 0:
+	case offset == nil && row.End <= first:
 		row.Lag = 0
-	default:
+	case offset == nil:
 		l.Uncommitted++
-		l.UncommittedRecords += records
+		l.UncommittedRecords += row.End - first
+	case offset.Start > row.End:
+		row.OutOfRange = true
+		l.beyond++
+	case offset.Lag >= 0: // a share group's coordinator has counted the completed records
+		row.Lag = offset.Lag
+	default:
+		row.Lag = row.End - offset.Start
+		if row.OutOfRange = findings.IsLoss(offset.Start, first); row.OutOfRange {
+			l.before++
+		}
 	}
 	l.Partitions = append(l.Partitions, row)
 }

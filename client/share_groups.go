@@ -19,14 +19,6 @@ type ShareOffset struct {
 	Epoch      int32
 }
 
-// lagTo returns the lag if the partition ends at an offset.
-func (o *ShareOffset) lagTo(end int64) int64 {
-	if o.Lag < 0 { // The coordinator has not counted the completed records yet.
-		return max(0, end-o.Start)
-	}
-	return o.Lag
-}
-
 // DescribeShareGroup describes a share group.
 func (c *Client) DescribeShareGroup(ctx context.Context, id string) (*ShareGroup, error) {
 	q := kmsg.NewPtrShareGroupDescribeRequest()

@@ -3,6 +3,7 @@ package console
 import (
 	"context"
 	"fmt"
+	"math"
 	"net/http"
 	"net/url"
 	"slices"
@@ -17,11 +18,7 @@ import (
 )
 
 // offsetChange is a partition in which a group will go on at another offset.
-type offsetChange struct {
-	client.TopicPartition
-	Before int64 // -1 if the group has committed no offset
-	After  int64
-}
+type offsetChange client.OffsetChange
 
 // Field is what the form to set the offset sends: topic/partition/offset.
 func (c offsetChange) Field() string { return fmt.Sprintf("%s/%d/%d", c.Topic, c.Partition, c.After) }
@@ -101,7 +98,7 @@ func confirmGroupDeletion(k *cluster, r *http.Request) (*page, error) {
 		return q.page("groups"), nil
 	}
 	topic := query.Get("offsets-of")
-	committed, err := k.committedOffsets(r.Context(), group)
+	committed, err := k.OffsetsOf(r.Context(), group)
 	if err != nil {
 		return nil, err
 	}
@@ -151,11 +148,7 @@ func (s *Console) changeGroup(k *cluster, r *http.Request) (string, error) {
 			offsets[c.TopicPartition] = c.After
 		}
 	}
-	if group.IsShare() {
-		err = k.SetShareOffsets(r.Context(), name, offsets)
-	} else {
-		err = k.Commit(r.Context(), name, offsets)
-	}
+	err = k.ResetOffsets(r.Context(), client.Group{ID: name, Type: group.Type}, offsets)
 	if client.Is(err, protocol.UnknownMemberID) || client.Is(err, protocol.NonEmptyGroup) {
 		err = invalid("The group has active members. Stop them first: they would overwrite the offsets.")
 	}
@@ -181,13 +174,17 @@ func (c *connection) previewedOffsets(ctx context.Context, fields []string) (map
 	if len(offsets) == 0 {
 		return offsets, nil
 	}
+	const latestOffset = -1
 	partitions := client.SortedPartitions(offsets)
-	ends, err := c.listOffsets(ctx, partitions, latestOffset)
+	ends, err := c.ListOffsets(ctx, partitions, latestOffset)
 	if err != nil {
 		return nil, err
 	}
 	for _, p := range partitions {
-		if offsets[p] > ends[p] {
+		if ends[p].Err != nil {
+			return nil, partitionError(p, ends[p].Err)
+		}
+		if offsets[p] > ends[p].Offset {
 			return nil, invalid("Offset %d is beyond the end of partition %d of topic %s, so nothing was changed. "+
 				"Preview the change again.", offsets[p], p.Partition, safe(p.Topic))
 		}
@@ -199,7 +196,7 @@ func (c *connection) previewedOffsets(ctx context.Context, fields []string) (map
 // one or all topics that the group has read. In a partition without a committed offset, the next
 // consumer would begin at its own default, which can be the first record.
 func (c *cluster) planOffsets(ctx context.Context, group client.Group, typed url.Values) ([]offsetChange, error) {
-	committed, err := c.committedOffsets(ctx, group)
+	committed, err := c.OffsetsOf(ctx, group)
 	if err != nil {
 		return nil, err
 	}
@@ -220,19 +217,16 @@ func (c *cluster) planOffsets(ctx context.Context, group client.Group, typed url
 	if partitions, err = selectPartition(partitions, typed.Get("partition")); err != nil {
 		return nil, err
 	}
-	offsets, err := c.findOffsets(ctx, partitions, typed, forReset)
+	to, err := parseTarget(typed, "To skip all unread records, choose “latest”.")
 	if err != nil {
 		return nil, err
 	}
-	var changes []offsetChange
-	for _, p := range partitions {
-		before, ok := committed[p]
-		if !ok {
-			before = -1
-		}
-		changes = append(changes, offsetChange{p, before, offsets[p]})
+	plan, err := c.PlanReset(ctx, partitions, committed, to, 0)
+	changes := make([]offsetChange, len(plan))
+	for i := range plan {
+		changes[i] = offsetChange(plan[i])
 	}
-	return changes, nil
+	return changes, err
 }
 
 // selectPartition returns the partition with a typed number, or all of them without one. They must be
@@ -250,27 +244,6 @@ func selectPartition(all []client.TopicPartition, typed string) ([]client.TopicP
 		return nil, invalid("Topic %s has no partition %d.", wanted.Topic, number)
 	}
 	return []client.TopicPartition{wanted}, nil
-}
-
-// committedOffsets returns the offsets at which a group of any type goes on.
-func (c *cluster) committedOffsets(
-	ctx context.Context, group client.Group,
-) (map[client.TopicPartition]int64, error) {
-	committed := map[client.TopicPartition]int64{}
-	if !group.IsShare() {
-		offsets, err := c.Committed(ctx, group.ID)
-		for p, offset := range offsets {
-			committed[p] = offset.Offset
-		}
-		return committed, err
-	}
-	offsets, err := c.ShareOffsets(ctx, group.ID)
-	for p, offset := range offsets {
-		if offset != nil {
-			committed[p] = offset.Start
-		}
-	}
-	return committed, err
 }
 
 // partitionsOf returns all partitions of topics, in order. It leaves out topics that were deleted.
@@ -294,97 +267,29 @@ func (c *connection) partitionsOf(ctx context.Context, topics []string) ([]clien
 	return partitions, nil
 }
 
-// limitUse is what a form does with the records before an offset or a time.
-type limitUse struct {
-	explicit string // how to select all records on purpose
-	clamps   bool   // an offset beyond all partitions means their ends, as in weir groups reset --to
-}
-
-var (
-	forReset    = limitUse{explicit: "To skip all unread records, choose “latest”.", clamps: true}
-	forDeletion = limitUse{explicit: "To delete everything, choose “all records”."}
-)
-
-// findOffsets returns the offsets that a form asks for, within those that the partitions have.
-func (c *connection) findOffsets(
-	ctx context.Context, partitions []client.TopicPartition, typed url.Values, use limitUse,
-) (map[client.TopicPartition]int64, error) {
-	starts, err := c.listOffsets(ctx, partitions, earliestOffset)
-	if err != nil {
-		return nil, err
-	}
-	ends, err := c.listOffsets(ctx, partitions, latestOffset)
-	if err != nil {
-		return nil, err
-	}
-	text := strings.TrimSpace(typed.Get("at"))
-	wanted := map[client.TopicPartition]int64{}
-	switch typed.Get("to") {
+// parseTarget returns the position that a form asks for. explicit says how to select all records on purpose.
+func parseTarget(typed url.Values, explicit string) (to client.ResetTarget, err error) {
+	switch text := strings.TrimSpace(typed.Get("at")); typed.Get("to") {
 	case "start":
-		wanted = starts
 	case "end":
-		wanted = ends
+		to.Offset = math.MaxInt64
 	case "offset":
-		offset, ok := parseOffset(text)
-		if !ok {
-			return nil, invalid("Enter an offset, such as 1200.")
-		}
-		highestEnd := int64(0)
-		for _, p := range partitions {
-			wanted[p], highestEnd = offset, max(highestEnd, ends[p])
-		}
-		if err := client.CheckOffsetLimit(offset, highestEnd); err != nil && !use.clamps {
-			return nil, invalid("The %v. %s", err, use.explicit)
+		var ok bool
+		if to.Offset, ok = parseOffset(text); !ok {
+			return to, invalid("Enter an offset, such as 1200.")
 		}
 	case "time":
 		now := time.Now()
-		since, err := parseTime(text, typed.Get("zone"), now)
-		if err != nil {
-			return nil, err
+		if to.Since, err = parseTime(text, typed.Get("zone"), now); err != nil {
+			return to, err
 		}
-		if err := client.CheckTimeLimit(since, now); err != nil {
-			return nil, invalid("%v. Enter an earlier date and time. %s", err, use.explicit)
-		}
-		// Negative timestamps have special meanings, such as the end.
-		if wanted, err = c.listOffsets(ctx, partitions, max(since.UnixMilli(), 0)); err != nil {
-			return nil, err
+		if err := client.CheckTimeLimit(to.Since, now); err != nil {
+			return to, invalid("%v. Enter an earlier date and time. %s", err, explicit)
 		}
 	default:
-		return nil, invalid("Choose earliest, latest, a time or an offset.")
+		return to, invalid("Choose earliest, latest, a time or an offset.")
 	}
-	offsets := map[client.TopicPartition]int64{}
-	for _, p := range partitions {
-		offset := wanted[p]
-		if offset < 0 { // no record is as new as the time
-			offset = ends[p]
-		}
-		offsets[p] = min(max(offset, starts[p]), ends[p])
-	}
-	return offsets, nil
-}
-
-// Timestamps with a special meaning in ListOffsets.
-const (
-	latestOffset   = -1
-	earliestOffset = -2
-)
-
-// listOffsets returns the offsets for a timestamp of ListOffsets. It fails if one is not known.
-func (c *connection) listOffsets(
-	ctx context.Context, partitions []client.TopicPartition, timestamp int64,
-) (map[client.TopicPartition]int64, error) {
-	found, err := c.ListOffsets(ctx, partitions, timestamp)
-	if err != nil {
-		return nil, err
-	}
-	offsets := map[client.TopicPartition]int64{}
-	for _, p := range partitions {
-		if found[p].Err != nil {
-			return nil, partitionError(p, found[p].Err)
-		}
-		offsets[p] = found[p].Offset
-	}
-	return offsets, nil
+	return to, nil
 }
 
 // partitionError adds the name of a partition to an error.

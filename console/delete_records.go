@@ -20,7 +20,9 @@ type deletion struct {
 func (d deletion) Records() int64 { return d.After - d.First }
 
 // Field is what the form to delete the records sends: topic/partition/offset.
-func (d deletion) Field() string { return offsetChange{d.TopicPartition, d.First, d.After}.Field() }
+func (d deletion) Field() string {
+	return offsetChange{TopicPartition: d.TopicPartition, After: d.After}.Field()
+}
 
 // emptyPage selects records, and then shows them before the user deletes them.
 type emptyPage struct {
@@ -86,19 +88,24 @@ func choosePartition(topic string, numbers []int32, typed string) ([]client.Topi
 func (c *cluster) planDeletions(
 	ctx context.Context, partitions []client.TopicPartition, typed url.Values,
 ) ([]deletion, error) {
-	starts, err := c.listOffsets(ctx, partitions, earliestOffset)
+	const explicit = "To delete everything, choose “all records”."
+	to, err := parseTarget(typed, explicit)
 	if err != nil {
 		return nil, err
 	}
-	after, err := c.findOffsets(ctx, partitions, typed, forDeletion)
+	plan, err := c.PlanReset(ctx, partitions, nil, to, 0)
 	if err != nil {
 		return nil, err
 	}
 	var all []deletion
-	for _, p := range partitions {
-		if after[p] > starts[p] {
-			all = append(all, deletion{p, starts[p], after[p]})
+	var highestEnd int64
+	for _, p := range plan {
+		if highestEnd = max(highestEnd, p.End); p.After > p.Start {
+			all = append(all, deletion{p.TopicPartition, p.Start, p.After})
 		}
+	}
+	if err := client.CheckOffsetLimit(to.Offset, highestEnd); err != nil && typed.Get("to") == "offset" {
+		return nil, invalid("The %v. %s", err, explicit)
 	}
 	return all, nil
 }

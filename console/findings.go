@@ -24,7 +24,7 @@ const (
 	findingsAboveRecords = 3
 )
 
-// findingsWait is how long a topic's page waits for findings: its records matter more.
+// findingsWait is how long a topic's page or a list waits for findings: its rows matter more.
 var findingsWait = 2 * time.Second
 
 // findingsCache has the findings that one user may see.
@@ -116,6 +116,17 @@ func (q *findingsRequest) ofTopic(ctx context.Context, topic string, limit int) 
 			return f.Topic != topic || f.Severity == findings.Fact && f.Group != "" // those are on the group's page
 		})
 	})
+}
+
+// forList returns the report for a list of groups, and why it may be incomplete.
+func (q *findingsRequest) forList(ctx context.Context) (report findings.Report, missing string) {
+	ctx, cancel := context.WithTimeout(ctx, findingsWait)
+	defer cancel()
+	v := q.view(ctx, 0, func(r findings.Report) []findings.Finding {
+		report = r
+		return nil
+	})
+	return report, v.Missing
 }
 
 func showFindings(k *cluster, r *http.Request) (*page, error) {

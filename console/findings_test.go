@@ -39,6 +39,9 @@ func TestFindings(t *testing.T) {
 	for _, path := range []string{"/findings", "/group?id=" + url.QueryEscape(group)} {
 		s.contains(s.get(path, 200), "nothing-committed fact")
 	}
+	list := s.source("/groups", 200) // a new group is healthy
+	s.contains(list, `class="state Stable"`, "unknown <small>at most 1</small>")
+	s.lacks(list, `class="bad"`)
 	s.lacks(s.get("/topics/other", 200), "starts-at-end")
 
 	s.post("/acls", 200, "permission", "allow", "principal", "alice", "operation", "describe", "resource", "group",

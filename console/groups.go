@@ -8,15 +8,34 @@ import (
 	"time"
 
 	"weir/client"
+	"weir/internal/findings"
 	"weir/internal/grouphistory"
 )
 
+// lagView is a group's lag as the list and the group's page show it.
+type lagView struct {
+	Lag     int64
+	IsExact bool
+	AtMost  int64  // 0 if it is exact or unknown
+	Unknown string // why the lag can be more than Lag, or ""
+}
+
+func viewLag(l *client.GroupLag) lagView {
+	v := lagView{Lag: l.Sum(), IsExact: l.IsExact(), AtMost: l.AtMost()}
+	if l.Err != nil {
+		v.Unknown = safeText(cause(l.Err).Error())
+	} else if !v.IsExact {
+		v.Unknown = sentence(l.Doubt())
+	}
+	return v
+}
+
 type groupRow struct {
 	client.Group
-	Name   string
-	Topics []string
-	Lag    int64
-	Err    string // why the lag is unknown
+	lagView
+	Name    string
+	Topics  []string
+	Problem string
 }
 
 type groupsPage struct {
@@ -27,8 +46,9 @@ type groupsPage struct {
 	Headings []heading
 	Hidden   int
 	All      int
-	Partial  bool // the user may not see all groups
-	Lost     int  // partitions with groups that no broker leads
+	Partial  bool   // the user may not see all groups
+	Missing  string // why problems may be missing, or ""
+	Lost     int    // partitions with groups that no broker leads
 }
 
 var groupColumns = []column[groupRow]{
@@ -50,6 +70,10 @@ func showGroups(k *cluster, r *http.Request) (*page, error) {
 			p.Rows = append(p.Rows, groupRow{Group: group, Name: group.ID})
 		}
 	}
+	var report findings.Report
+	if len(p.Rows) > 0 {
+		report, p.Missing = k.requestFindings(r).forList(r.Context())
+	}
 	p.Partial = !k.seesAllGroups(r.Context())
 	lost, _ := k.OfflineCoordinators(r.Context())
 	if p.Lost = len(lost); p.Lost > 0 {
@@ -62,7 +86,7 @@ func showGroups(k *cluster, r *http.Request) (*page, error) {
 	if !byProgress {
 		p.Rows, p.Hidden = firstRows(p.Rows)
 	}
-	if err := k.addLags(r.Context(), p.Rows); err != nil {
+	if err := k.addLags(r.Context(), p.Rows, report); err != nil {
 		return nil, err
 	}
 	if byProgress {
@@ -72,8 +96,8 @@ func showGroups(k *cluster, r *http.Request) (*page, error) {
 	return &page{Template: "groups", Title: "Groups", Section: "groups", Data: p}, nil
 }
 
-// addLags adds to each group how far it has read.
-func (c *cluster) addLags(ctx context.Context, rows []groupRow) error {
+// addLags adds to each group how far it has read, and its problems.
+func (c *cluster) addLags(ctx context.Context, rows []groupRow, report findings.Report) error {
 	groups := make([]client.Group, len(rows))
 	for i := range rows {
 		groups[i] = rows[i].Group
@@ -85,12 +109,7 @@ func (c *cluster) addLags(ctx context.Context, rows []groupRow) error {
 	for i := range rows {
 		lag := &lags[i]
 		rows[i].Topics = lag.Topics()
-		rows[i].Lag = lag.Sum()
-		if lag.Err != nil {
-			rows[i].Err = safeText(cause(lag.Err).Error())
-		} else if doubt := lag.Doubt(); doubt != "" {
-			rows[i].Err = sentence(doubt)
-		}
+		rows[i].lagView, rows[i].Problem = viewLag(lag), lag.Problem(rows[i].Name, report)
 	}
 	return nil
 }
@@ -133,17 +152,17 @@ var memberColumns = []column[client.GroupMember]{
 
 type groupPage struct {
 	form
+	lagView
 	Topics     []string
 	Name       string
 	State      string
 	Assignor   string
 	Members    []client.GroupMember
 	Partitions []groupPartition
-	Lag        int64
-	Unknown    string // why the lag can be more than Lag, or ""
-	Active     bool   // clients read in the group, so that brokers refuse to change it
-	Settings   bool   // the group can have settings
-	OutOfOrder bool   // the lag is smaller than the distance between the offsets
+	Active     bool // clients read in the group, so that brokers refuse to change it
+	Settings   bool // the group can have settings
+	OutOfRange bool // a committed offset is outside its log
+	OutOfOrder bool // the lag is smaller than the distance between the offsets
 
 	OldestUnread      time.Time // zero if no unread record is known
 	AgeUnknown        string    // why not all unread records were examined, or ""
@@ -160,10 +179,10 @@ func (s *Console) group(k *cluster, r *http.Request, f form) (*page, error) {
 	if err != nil {
 		return nil, err
 	}
-	findings := k.requestFindings(r)
+	requested := k.requestFindings(r)
 	if !ok {
 		why := "" // its clients may be rejected, or wait for a topic
-		for _, f := range findings.ofGroup(r.Context(), name, nil).Rows {
+		for _, f := range requested.ofGroup(r.Context(), name, nil).Rows {
 			why += " " + safeText(f.String())
 		}
 		return nil, notFound("Group %s does not exist.%s", safe(name), why)
@@ -176,7 +195,7 @@ func (s *Console) group(k *cluster, r *http.Request, f form) (*page, error) {
 	if lag.Err != nil {
 		return nil, lag.Err
 	}
-	p := &groupPage{form: f, Name: name, State: group.State, Topics: lag.Topics(), Lag: lag.Sum()}
+	p := &groupPage{form: f, Name: name, State: group.State, Topics: lag.Topics(), lagView: viewLag(lag)}
 	p.Settings = hasSettings(group.Type) && k.linksGroupConfigs(r.Context(), group)
 	p.Active = !slices.Contains([]string{"", "Empty", "Dead"}, group.State)
 	if p.OldestUnread, err = k.FindOldestUnread(r.Context(), lag); err != nil {
@@ -185,15 +204,13 @@ func (s *Console) group(k *cluster, r *http.Request, f form) (*page, error) {
 	if p.Rebalances, err = k.Rebalances(r.Context(), name); err != nil {
 		p.RebalancesMissing = safeText(err.Error())
 	}
-	p.Findings = findings.ofGroup(r.Context(), name, p.Topics)
+	p.Findings = requested.ofGroup(r.Context(), name, p.Topics)
 	for _, part := range lag.Partitions {
 		p.Partitions = append(p.Partitions, groupPartition{GroupPartition: part})
+		p.OutOfRange = p.OutOfRange || part.OutOfRange
 		p.OutOfOrder = p.OutOfOrder || part.Committed >= 0 && part.Lag >= 0 && part.Lag < part.End-part.Committed
 	}
 	p.Members, p.Assignor = lag.Members, lag.Assignor
-	if doubt := lag.Doubt(); doubt != "" {
-		p.Unknown = sentence(doubt)
-	}
 	for i := range p.Members {
 		p.Members[i].Host = strings.TrimPrefix(p.Members[i].Host, "/") // Java's way
 	}

@@ -5,8 +5,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
-
 	"weir/client"
 )
 
@@ -55,12 +53,8 @@ func (l *lagWatch) begin(ctx context.Context) <-chan struct{} {
 	return done
 }
 
-// read returns the lags of topics when done is closed, or what is known after a while. failed is
-// the number of groups whose offsets are not known, -1 for all. For uncommitted, see
-// client.GroupOffsets.Uncommitted.
-func (l *lagWatch) read(
-	ctx context.Context, done <-chan struct{}, ends kadm.ListedOffsets,
-) (lags map[string]client.TopicLag, uncommitted map[string]string, failed int) {
+// read returns the offsets when done is closed, or what is known after a while, which can be nil.
+func (l *lagWatch) read(ctx context.Context, done <-chan struct{}) *client.GroupOffsets {
 	l.lock.Lock()
 	mustWait := !l.isSlow
 	l.lock.Unlock()
@@ -72,10 +66,6 @@ func (l *lagWatch) read(
 		}
 	}
 	l.lock.Lock()
-	known := l.known
-	l.lock.Unlock()
-	if known == nil {
-		return nil, nil, -1
-	}
-	return known.TopicLags(ends), known.Uncommitted(ends), known.Failed
+	defer l.lock.Unlock()
+	return l.known
 }

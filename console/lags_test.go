@@ -46,14 +46,37 @@ func TestSlowCoordinator(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := &lagWatch{}
 		begun := time.Now()
-		if _, _, failed := l.read(t.Context(), make(chan struct{}), nil); failed != -1 || time.Since(begun) != lagWait {
-			t.Errorf("without an answer: %d after %v", failed, time.Since(begun))
+		if known := l.read(t.Context(), make(chan struct{})); known != nil || time.Since(begun) != lagWait {
+			t.Errorf("without an answer: %v after %v", known, time.Since(begun))
 		}
 		l.isSlow = true
 		l.known = &client.GroupOffsets{Failed: 3}
 		begun = time.Now()
-		if _, _, failed := l.read(t.Context(), make(chan struct{}), nil); failed != 3 || time.Since(begun) != 0 {
+		if failed := l.read(t.Context(), make(chan struct{})).Failed; failed != 3 || time.Since(begun) != 0 {
 			t.Errorf("with earlier offsets: %d after %v", failed, time.Since(begun))
 		}
 	})
+}
+
+// All pages show one lag, and the list marks an offset outside the log.
+func TestPagesAgreeOnLag(t *testing.T) {
+	s := start(t)
+	s.create("orders", 2)
+	for _, p := range []int32{0, 0, 1, 1, 1} {
+		s.produce(&kgo.Record{Topic: "orders", Partition: p})
+	}
+	for _, c := range []struct {
+		committed   int64
+		lag, inList string
+	}{{1, "at least 1", "g Empty at least 1 at most 4"}, {2, "unknown", "g Empty unknown at most 3"}, {150, "unknown", "g 1 offset out of range Empty unknown orders"}} {
+		if err := s.admin.CommitAllOffsets(t.Context(), "g", kadm.Offsets{"orders": {0: {Topic: "orders", At: c.committed}}}); err != nil {
+			t.Fatal(err)
+		}
+		s.contains(s.get("/groups", 200), c.inList)
+		s.contains(s.get("/group?id=g", 200), "Lag "+c.lag)
+		s.contains(s.get("/topics/orders/usage", 200), "g Empty 2 "+c.lag)
+		s.awaitText("/", "2 1 1 "+c.lag)
+	}
+	s.contains(s.get("/group?id=g", 200), "orders 0 150 out of range 2 unknown")
+	s.contains(s.source("/groups", 200), `class="state troubled"`)
 }

@@ -29,8 +29,7 @@ type topicRow struct {
 	Problem              string
 	Older                string // where the older records of a branch lie, or ""
 	Read                 client.TopicLag
-	Uncommitted          string // a group that can lag more than Read says, or ""
-	ends                 int64  // the sum of the next offsets
+	ends                 int64 // the sum of the next offsets
 }
 
 // Registered returns the number of running brokers and of stopped brokers that still have replicas.
@@ -122,19 +121,22 @@ func (c *monitor) overview(ctx context.Context) (*overview, error) {
 	work.Go(func() { sizes = readSizes(ctx, state, nil) })
 	var older map[string]client.Older
 	work.Go(func() { older = c.olderRecords(ctx, metadata.Topics.Names()) })
+	offsets := c.lags.read(ctx, offsetsRead) // before the ends, so that no valid offset is beyond them
 	starts, ends, err := c.FirstAndNext(ctx, metadata.Topics)
 	work.Wait()
 	if err != nil {
 		return nil, err
 	}
-	lags, uncommitted, unread := c.lags.read(ctx, offsetsRead, ends)
-	o.Unread = unread
+	var lags map[string]client.TopicLag
+	if o.Unread = -1; offsets != nil {
+		lags, o.Unread = offsets.TopicLags(starts, ends), offsets.Failed
+	}
 	reasons := newAbsences(metadata)
 	topics := metadata.Topics.Sorted()
 	for _, detail := range topics {
 		row := topicRow{Name: detail.Topic, Partitions: len(detail.Partitions),
 			Replicas: detail.Partitions.NumReplicas(),
-			Internal: detail.IsInternal, Size: -1, Read: lags[detail.Topic], Uncommitted: uncommitted[detail.Topic]}
+			Internal: detail.IsInternal, Size: -1, Read: lags[detail.Topic]}
 		others := kadm.PartitionDetails{} // whose problems have other reasons
 		for number, partition := range detail.Partitions {
 			if partition = state.Settled(partition); !reasons.explain(partition) {

@@ -21,7 +21,7 @@ type topicReader struct {
 	Name, State string
 	Partitions  int
 	Lag         int64
-	AtLeast     bool // the lag of a partition is not known
+	IsExact     bool
 }
 
 // topicProducer is a producer that has written to a topic. Brokers remember a producer with its
@@ -134,16 +134,8 @@ func (c *cluster) listReaders(ctx context.Context, topic string) (readers []topi
 		return nil, err
 	}
 	for i, group := range groups {
-		row := topicReader{Name: group.ID, State: group.State}
-		for _, p := range lags[i].Partitions {
-			if p.Topic == topic {
-				row.Partitions++
-				row.Lag += max(0, p.Lag)
-				row.AtLeast = row.AtLeast || p.Lag < 0
-			}
-		}
-		if row.Partitions > 0 {
-			readers = append(readers, row)
+		if l := lags[i].OfTopic(topic); len(l.Partitions) > 0 {
+			readers = append(readers, topicReader{group.ID, group.State, len(l.Partitions), l.Sum(), l.IsExact()})
 		}
 	}
 	slices.SortFunc(readers, func(a, b topicReader) int { return cmp.Compare(a.Name, b.Name) })

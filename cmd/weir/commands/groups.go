@@ -20,10 +20,11 @@ import (
 
 // groupRow is a group in the list.
 type groupRow struct {
-	Name  string `json:"name"`
-	State string `json:"state"`
-	Lag   int64  `json:"lag"` // records that the group has not read
-	Err   string `json:"error,omitempty"`
+	Name    string `json:"name"`
+	State   string `json:"state"`
+	Lag     int64  `json:"lag"` // records that the group has not read
+	Err     string `json:"error,omitempty"`
+	Problem string `json:"problem,omitempty"`
 }
 
 // ShowGroups prints all groups, or the group that the arguments name, as ShowTopics does for
@@ -42,7 +43,7 @@ func (s *Session) ShowGroups(ctx context.Context, args []string) error {
 	return s.Group(ctx, name)
 }
 
-// Groups prints all groups with their lag.
+// Groups prints all groups with their lag and their problems.
 func (s *Session) Groups(ctx context.Context) error {
 	groups, err := s.ListGroups(ctx, nil, nil)
 	if err != nil {
@@ -54,13 +55,19 @@ func (s *Session) Groups(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	offline, _ := s.OfflineCoordinators(ctx)
+	var report findings.Report
+	if len(groups) > 0 {
+		if report, err = s.Client.FindingsAndFacts(ctx); err != nil && !errors.Is(err, client.ErrNoFindings) {
+			s.warn("problems may be missing: %v", err)
+		}
+	}
 	rows := []groupRow{}
 	var unread error
 	t := table{title: s.Server + ": " + count(len(groups), "group"), columns: []string{"GROUP", "STATE", "LAG"}}
 	for i, g := range groups {
 		groupLag := &lags[i]
-		r := groupRow{Name: g.ID, State: g.State, Lag: groupLag.Sum()}
-		lag := strconv.FormatInt(r.Lag, 10)
+		r := groupRow{Name: g.ID, State: g.State, Lag: groupLag.Sum(), Problem: groupLag.Problem(g.ID, report)}
 		if groupLag.Err != nil {
 			cause := s.denied(groupLag.Err, "Describe on group "+g.ID)
 			r.Err = cause.Error()
@@ -69,16 +76,15 @@ func (s *Session) Groups(ctx context.Context) error {
 			r.Err = groupLag.Doubt()
 		}
 		if r.Err != "" {
-			lag = "unknown"
 			s.warn("the lag of group %s is unknown: %s", g.ID, r.Err)
 		}
 		rows = append(rows, r)
-		t.rows = append(t.rows, []string{r.Name, r.State, lag})
+		t.addRow(r.Problem, r.Name, r.State, client.FormatLag(r.Lag, groupLag.IsExact(), offsetText))
 	}
 	t.values = rows
-	t.bad = func(row []string) bool { return row[1] == "Dead" || row[2] == "unknown" }
+	t.bad = func(row []string) bool { return row[1] == "Dead" || len(row) > 3 }
 	err = errors.Join(s.print(t), unread)
-	if offline, _ := s.OfflineCoordinators(ctx); len(offline) > 0 {
+	if len(offline) > 0 {
 		err = errors.Join(err, fmt.Errorf("the list is incomplete: the groups in %s of __consumer_offsets are "+
 			"missing, because they are offline and have %w", count(len(offline), "partition"), client.ErrNoLeader))
 	} else if err == nil && slices.ContainsFunc(lags, func(l client.GroupLag) bool { return l.Unknown > 0 }) {
@@ -151,9 +157,13 @@ func (s *Session) Group(ctx context.Context, name string) error {
 		if p.Committed >= 0 {
 			committed = strconv.FormatInt(p.Committed, 10)
 		}
-		t.rows = append(t.rows, []string{p.Topic, strconv.Itoa(int(p.Partition)), committed, offsetText(p.End),
-			offsetText(p.Lag)})
+		problem := ""
+		if p.OutOfRange {
+			problem = "offset out of range"
+		}
+		t.addRow(problem, p.Topic, strconv.Itoa(int(p.Partition)), committed, offsetText(p.End), offsetText(p.Lag))
 	}
+	t.bad = func(row []string) bool { return len(row) > 5 }
 	members, rows := memberTable(l.Members)
 	values["partitions"], values["members"] = append([]client.GroupPartition{}, l.Partitions...), rows
 	values["rebalances"] = append([]grouphistory.Rebalance{}, rebalances...)

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"strconv"
 	"strings"
@@ -49,7 +50,7 @@ func (s *Session) ResetGroup(ctx context.Context, r Reset) error {
 	}
 	var committed map[client.TopicPartition]int64
 	if exists || !s.DryRun { // the first request for offsets creates __consumer_offsets
-		if committed, err = s.committedOffsets(ctx, group, r.Group); err != nil {
+		if committed, err = s.OffsetsOf(ctx, client.Group{ID: r.Group, Type: group.Type}); err != nil {
 			return s.denied(err, "Describe on group "+r.Group)
 		}
 	}
@@ -63,78 +64,47 @@ func (s *Session) ResetGroup(ctx context.Context, r Reset) error {
 		return fmt.Errorf("group %s at %s has no committed offsets: specify the topics that it "+
 			"will consume", r.Group, s.Server)
 	}
-	var changes []offsetChange
-	for _, topic := range r.Topics {
-		some, err := s.offsetChanges(ctx, topic, r, committed)
-		if err != nil {
-			return err
-		}
-		changes = append(changes, some...)
+	changes, err := s.offsetChanges(ctx, r, committed)
+	if err != nil {
+		return err
 	}
 	return s.changeOffsets(ctx, group, r, changes)
 }
 
-// committedOffsets returns the offsets at which a group goes on reading.
-func (s *Session) committedOffsets(
-	ctx context.Context, group client.Group, name string,
-) (map[client.TopicPartition]int64, error) {
-	offsets := map[client.TopicPartition]int64{}
-	if group.IsShare() {
-		all, err := s.Client.ShareOffsets(ctx, name)
-		for p, o := range all {
-			if o != nil {
-				offsets[p] = o.Start
-			}
+// offsetChanges returns the changes in the topics of r.
+func (s *Session) offsetChanges(ctx context.Context, r Reset, committed map[client.TopicPartition]int64) ([]offsetChange, error) {
+	var partitions []client.TopicPartition
+	for _, topic := range r.Topics {
+		_, indexes, err := s.partitionsOf(ctx, topic, r.Partitions)
+		if err != nil {
+			return nil, err
 		}
-		return offsets, err
+		for _, index := range indexes {
+			partitions = append(partitions, client.TopicPartition{Topic: topic, Partition: index})
+		}
 	}
-	all, err := s.Committed(ctx, name)
-	for p, o := range all {
-		offsets[p] = o.Offset
-	}
-	return offsets, err
-}
-
-// offsetChanges returns the changes in one topic.
-func (s *Session) offsetChanges(
-	ctx context.Context, topic string, r Reset, committed map[client.TopicPartition]int64,
-) ([]offsetChange, error) {
-	detail, partitions, err := s.partitionsOf(ctx, topic, r.Partitions)
-	if err != nil {
-		return nil, err
-	}
-	wanted := int64(startOffset)
+	to := client.ResetTarget{Since: r.Since, By: r.By}
 	if r.To != "" {
-		if wanted, err = parseOffset(r.To); err != nil {
+		var err error
+		if to.Offset, err = parseOffset(r.To); err != nil {
 			return nil, fmt.Errorf("--to: %w; to shift by a number of records, use --by", err)
 		}
-	}
-	bounds, err := s.allBounds(ctx, detail, partitions, r.Since, s.timeout)
-	if err != nil {
-		return nil, err
-	}
-	var changes []offsetChange
-	for _, p := range partitions {
-		c := offsetChange{Topic: topic, Partition: p}
-		old, ok := committed[client.TopicPartition{Topic: topic, Partition: p}]
-		if ok {
-			c.Old = &old
+		if to.Offset == endOffset {
+			to.Offset = math.MaxInt64
 		}
-		next := wanted
-		switch {
-		case r.By != nil:
-			next = old + min(*r.By, bounds[p].End) // an overflow would mean the start
-		case wanted == endOffset:
-			next = bounds[p].End
-		}
-		if r.By == nil || ok {
-			next = min(max(next, bounds[p].Since), bounds[p].End)
-			c.New = &next
-			c.Lag = bounds[p].End - next
-		}
-		changes = append(changes, c)
 	}
-	return changes, nil
+	plan, err := s.PlanReset(ctx, partitions, committed, to, s.timeout)
+	changes := make([]offsetChange, len(plan))
+	for i, c := range plan {
+		changes[i] = offsetChange{Topic: c.Topic, Partition: c.Partition}
+		if c.Before >= 0 {
+			changes[i].Old = &c.Before
+		}
+		if c.After >= 0 {
+			changes[i].New, changes[i].Lag = &c.After, c.End-c.After
+		}
+	}
+	return changes, err
 }
 
 // changeOffsets prints the changes, and makes them if the user agrees.
@@ -173,7 +143,7 @@ func (s *Session) changeOffsets(ctx context.Context, group client.Group, r Reset
 	}
 	agreed := len(offsets) > 0 && (r.Yes || s.askUser(ctx, "Reset the offsets?"))
 	if agreed {
-		if err := s.commitOffsets(ctx, group, r.Group, offsets); err != nil {
+		if err := s.ResetOffsets(ctx, client.Group{ID: r.Group, Type: group.Type}, offsets); err != nil {
 			// Each partition is committed or rejected by itself.
 			return fmt.Errorf("cannot reset all offsets of group %s at %s (weir groups %s shows them): %w", r.Group,
 				s.Server, r.Group, s.deniedReset(err, r))
@@ -213,15 +183,6 @@ func offsetOrNone(offset *int64) string {
 		return "none"
 	}
 	return strconv.FormatInt(*offset, 10)
-}
-
-func (s *Session) commitOffsets(
-	ctx context.Context, group client.Group, name string, offsets map[client.TopicPartition]int64,
-) error {
-	if group.IsShare() {
-		return s.Client.SetShareOffsets(ctx, name, offsets)
-	}
-	return s.Commit(ctx, name, offsets)
 }
 
 // askUser asks a question on the terminal. The answer is no if there is no terminal.

@@ -22,6 +22,14 @@ type table struct {
 	footer  string                  // printed last, as it is
 }
 
+// addRow adds a row to a table that has a last column PROBLEM only if a row has a problem.
+func (t *table) addRow(problem string, cells ...string) {
+	if problem != "" {
+		t.columns, cells = append(t.columns[:len(cells)], "PROBLEM"), append(cells, problem)
+	}
+	t.rows = append(t.rows, cells)
+}
+
 // The escape sequences of terminals.
 const (
 	bold  = "\x1b[1m"
