@@ -40,6 +40,9 @@ func networks() []*net.IPNet {
 
 func networkName(i int) string { return "NETWORK" + strconv.Itoa(i+1) }
 
+// IsOfNetwork reports whether a listener is one that the image adds for a network of the container.
+func IsOfNetwork(e config.Endpoint) bool { return e.Name == networkName(int(e.Port)-firstPort) }
+
 // reachable adds a listener for each network, if the listener PLAINTEXT accepts connections to all
 // addresses and the user advertises no address.
 func reachable(all []*net.IPNet, given []config.Source) config.Source {

@@ -13,7 +13,7 @@ func PrintContact(out io.Writer, c *Contact) {
 		who = fmt.Sprintf("broker %d", c.Node)
 	}
 	if c.Failed != Done {
-		fmt.Fprintf(out, "FAILED  %s %s: %s: %v\n", who, c.Address, steps[c.Failed], reason(c.Err))
+		fmt.Fprintf(out, "FAILED  %s %s: %s\n", who, c.Address, c.Failure())
 		return
 	}
 	fmt.Fprintf(out, "ok      %s %s", who, c.Address)
@@ -24,6 +24,14 @@ func PrintContact(out io.Writer, c *Contact) {
 		}
 	}
 	fmt.Fprintln(out)
+}
+
+// Failure says which step has failed and why, or returns "".
+func (c *Contact) Failure() string {
+	if c.Failed == Done {
+		return ""
+	}
+	return fmt.Sprintf("%s: %v", steps[c.Failed], reason(c.Err))
 }
 
 // PrintProblems prints what is wrong and what to change.

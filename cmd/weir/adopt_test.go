@@ -18,7 +18,7 @@ func TestKafkaDataRemoveNames(t *testing.T) {
 			t.Errorf("%s: exit code %d: %s", name, code, errs)
 		}
 	}
-	if _, help, _ := output(nil, "--help"); strings.Contains(help, "adopt") || !strings.Contains(help, "\n  kafka-data ") {
+	if _, help, _ := output(nil, "--help"); strings.Contains(help, "adopt") || !strings.Contains(help, " kafka-data ") {
 		t.Errorf("the help is %s", help)
 	}
 }

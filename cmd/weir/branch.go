@@ -25,11 +25,12 @@ Use it to migrate a cluster, and weir branch status to see the progress.`,
 		Example: `  weir branch staging:9092
   weir branch staging:9092 --command-config staging.properties --topics 'orders.*'
   weir branch staging:9092 --at 2026-12-01T08:00
-  weir branch staging:9092 --set listeners=PLAINTEXT://localhost:9192 --set log.dirs=branch`,
+  weir branch staging:9092 --port 9192 --set log.dirs=branch`,
 		Args: cobra.ExactArgs(1),
 	}
 	var flags settingFlags
 	flags.add(c)
+	flags.ports.add(c)
 	flags.ephemeral.addFlag(c)
 	b := addBranchFlags(c)
 	c.RunE = func(_ *cobra.Command, args []string) error {

@@ -3,9 +3,12 @@ package main
 import (
 	"context"
 	"fmt"
+	"io"
 	"log/slog"
+	"net"
 	"runtime"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -35,6 +38,7 @@ the broker listens on localhost:9092 and stores its data in ./data.
 
 On Windows, closing the window or stopping the service also stops the broker.`,
 		Example: `  weir broker
+  weir broker --port 9093 --with-registry
   weir broker server.properties
   weir broker --ephemeral --fixtures ./fixtures
   weir broker --set log.dirs=/var/lib/weir --set log.retention.hours=24
@@ -49,6 +53,7 @@ On Windows, closing the window or stopping the service also stops the broker.`,
 func brokerFlags(c *cobra.Command, p process) {
 	var flags settingFlags
 	flags.add(c)
+	flags.ports.add(c)
 	flags.ephemeral.addFlag(c)
 	flags.ephemeral.addNodesFlag(c)
 	c.RunE = func(_ *cobra.Command, args []string) error {
@@ -68,7 +73,7 @@ func runBroker(flags settingFlags, p process) (err error) {
 	requests := awaitStopRequests(&flags.ephemeral)
 	defer requests.close()
 	static, warnings, err := flags.resolve(p.environ)
-	defer func() { err = explainRefusal(err, static, p.environ) }()
+	defer func() { err = explainRefusal(flags.ports.explain(err, static), static, p.environ) }()
 	log, flush := runningLog(p.err, static, p.environ...)
 	defer flush()
 	defer flags.ephemeral.clean(log)()
@@ -129,6 +134,9 @@ func runBroker(flags settingFlags, p process) (err error) {
 func announce(p process, s *config.Static, b *broker.Broker, urls services.URLs) {
 	ready := strings.Join(append([]string{b.Ready()}, urls.Console...), ", ")
 	fmt.Fprintf(p.out, "ready: %s, %d ms\n", ready, time.Since(started).Milliseconds())
+	if commands.Terminal(p.out) {
+		printAddresses(p.out, b.ClientListeners(), urls)
+	}
 	for _, url := range urls.Control {
 		fmt.Fprintf(p.out, "control_url: %s\n", url)
 	}
@@ -142,6 +150,29 @@ func announce(p process, s *config.Static, b *broker.Broker, urls services.URLs)
 	if asKafka || container.IsContainer(p.environ) {
 		container.Announce(p.out, b.NodeID(), s.HasRole("broker"))
 		container.AnnounceEmbedded(p.out, p.environ, s)
+	}
+}
+
+// printAddresses tells a person what each address is for.
+func printAddresses(out io.Writer, listeners []broker.ClientListener, urls services.URLs) {
+	var clients []string
+	for _, l := range listeners {
+		address := net.JoinHostPort(l.AdvertisedHost, strconv.Itoa(int(l.AdvertisedPort)))
+		if l.Protocol != config.Plaintext {
+			address += " (" + l.Protocol.String() + ")"
+		}
+		clients = append(clients, address)
+	}
+	for _, row := range []struct {
+		name      string
+		addresses []string
+	}{
+		{"Kafka clients", slices.Compact(clients)}, {"web console", urls.Console},
+		{"schema registry", urls.Registry}, {"REST proxy", urls.REST},
+	} {
+		if len(row.addresses) > 0 {
+			fmt.Fprintf(out, "  %-16s %s\n", row.name+":", strings.Join(row.addresses, ", "))
+		}
 	}
 }
 

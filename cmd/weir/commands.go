@@ -17,14 +17,11 @@ import (
 	"weir/cmd/weir/commands"
 )
 
-var shortGroup = &cobra.Group{ID: "short", Title: "Everyday commands, for any Kafka cluster:"}
-
 // shortCommands are the everyday commands. Kafka's commands do the same for scripts.
 func shortCommands(p process) []*cobra.Command {
 	all := []*cobra.Command{topicsCommand(p), groupsCommand(p), configsCommand(p), produceCommand(p), consumeCommand(p),
 		schemasCommand(p), usersCommand(p), aclsCommand(p), brokersCommand(p)}
 	for _, c := range all {
-		c.GroupID = shortGroup.ID
 		completeNoFiles(c)
 	}
 	return all

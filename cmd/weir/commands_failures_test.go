@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"slices"
 	"strings"
 	"sync"
 	"syscall"
@@ -177,7 +178,8 @@ func TestEverydayCommandsAreCovered(t *testing.T) {
 		}
 	}
 	for _, c := range rootCommand(process{}).Commands() {
-		if c.GroupID == shortGroup.ID && c.Name() != "schemas" { // uses no broker; TestSchemasCommand has its failures
+		if slices.ContainsFunc(shortCommands(process{}), func(short *cobra.Command) bool { return short.Name() == c.Name() }) &&
+			c.Name() != "schemas" { // uses no broker; TestSchemasCommand has its failures
 			check(c)
 		}
 	}

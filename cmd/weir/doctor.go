@@ -2,6 +2,7 @@ package main
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -21,9 +22,10 @@ import (
 func doctorCommand(p process) *cobra.Command {
 	var f clusterFlags
 	var topic, release string
+	var asJSON bool
 	limit := period(5 * time.Second)
 	c := &cobra.Command{
-		Use:   "doctor host:port",
+		Use:   "doctor [host:port]",
 		Short: "Find out why a client cannot connect to a Kafka cluster",
 		Long: `Find out why a client cannot connect to a Kafka cluster.
 
@@ -36,7 +38,7 @@ brokers that share a ZooKeeper but not a cluster. The exit code is 0 if there is
 
 Finally, it prints findings: client mistakes, such as a consumer that skips records. They never
 affect the exit code.`,
-		Example: `  weir doctor localhost:9092
+		Example: `  weir doctor
   weir doctor kafka.example.com:9093 --command-config client.properties --topic orders`,
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(_ *cobra.Command, args []string) error {
@@ -48,12 +50,8 @@ affect the exit code.`,
 			if err != nil {
 				return err
 			}
-			servers := settings["bootstrap.servers"]
-			if servers == "" {
-				return errors.New("specify the client's bootstrap server: weir doctor host:port")
-			}
 			var addresses []doctor.Address
-			for text := range strings.SplitSeq(servers, ",") {
+			for text := range strings.SplitSeq(settings["bootstrap.servers"], ",") {
 				address, err := doctor.ParseAddress(strings.TrimSpace(text))
 				if err != nil {
 					return err
@@ -72,14 +70,15 @@ affect the exit code.`,
 			}
 			client.Topic = topic
 			client.Release = release
-			return examine(p, client, settings, from.File, addresses, time.Duration(limit))
+			return examine(p, client, settings, from.File, addresses, time.Duration(limit), asJSON)
 		},
 	}
-	f.add(c.Flags(), "",
+	f.add(c.Flags(), defaultServer,
 		"`host:port` of the client's bootstrap server, or a comma-separated list; the same as the argument")
 	c.Flags().StringVar(&topic, "topic", "", "check only this `topic`")
 	c.Flags().StringVar(&release, "client-release", "",
 		"check that the broker serves clients of this Kafka `release`, for example 2.0")
+	c.Flags().BoolVar(&asJSON, "json", false, "print JSON")
 	c.Flags().Var(&limit, "timeout", "fail a step after this `duration`")
 	return c
 }
@@ -88,16 +87,19 @@ affect the exit code.`,
 // goes on with the first server that answers.
 func examine(
 	p process, client doctor.Client, settings map[string]string, file string, servers []doctor.Address, limit time.Duration,
+	asJSON bool,
 ) error {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	out := bufio.NewWriter(p.out) // keeps the first error
 	var problems []doctor.Problem
+	var contacts []doctor.Contact
 	var reached string // the bootstrap server, if it has led to a broker
 	var facts doctor.Facts
 	for _, server := range servers {
 		facts = doctor.Examine(ctx, doctor.Network{}, client, server, limit, func(c *doctor.Contact) {
-			if ctx.Err() == nil {
+			contacts = append(contacts, *c)
+			if ctx.Err() == nil && !asJSON {
 				doctor.PrintContact(out, c)
 				_ = out.Flush() // the last Flush returns the error
 			}
@@ -116,17 +118,19 @@ func examine(
 		}
 		problems = append(problems, found...)
 	}
-	var report findingsReport
+	var report *findingsReport
 	if reached != "" && out.Flush() == nil {
-		report = readFindings(ctx, settings, reached, client.Topic, limit)
+		report = new(readFindings(ctx, settings, reached, client.Topic, limit))
 		report.addOffline(&facts)
 		problems = append(doctor.Diagnose(&facts), report.damage...)
 	}
-	doctor.PrintProblems(out, problems)
-	if reached != "" {
+	var err error
+	if asJSON {
+		err = printDoctorJSON(out, contacts, problems, report, client.Topic)
+	} else if doctor.PrintProblems(out, problems); report != nil {
 		report.print(out, client.Topic)
 	}
-	if err := out.Flush(); err != nil {
+	if err := cmp.Or(err, out.Flush()); err != nil {
 		return fmt.Errorf("cannot write the report (problems found: %d): %w", len(problems), err)
 	}
 	if len(problems) > 0 {

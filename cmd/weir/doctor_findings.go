@@ -84,25 +84,46 @@ func (r findingsReport) addOffline(facts *doctor.Facts) {
 	}
 }
 
+// about returns the findings about a topic, or all for "", and how many about whole groups it has left out.
+func (r findingsReport) about(topic string) (selected []findings.Finding, aboutGroups int) {
+	for _, f := range r.all {
+		switch {
+		case topic == "", f.Topic == topic, r.isDerived, // derived findings are about users of the topic
+			f.Topic == "" && f.Severity == findings.Fact: // it may explain why the topic is not read
+			selected = append(selected, f)
+		case f.Topic == "", f.Name == findings.UnevenMembers: // the group may read this topic, too
+			aboutGroups++
+		}
+	}
+	return selected, aboutGroups
+}
+
+// gaps says what the report lacks.
+func (r findingsReport) gaps(aboutGroups int) (lines []string) {
+	if r.missing != nil {
+		lines = append(lines, "Findings may be missing: "+r.missing.Error())
+	}
+	if r.damageUnknown != nil {
+		lines = append(lines, "Damaged replicas were not checked: "+r.damageUnknown.Error())
+	}
+	if aboutGroups > 0 {
+		lines = append(lines, fmt.Sprintf("Findings about whole groups: %d. Run the doctor without --topic to see them.", aboutGroups))
+	}
+	if r.isDerived {
+		lines = append(lines, "This cluster does not report findings, so only admin requests were used. member-timeouts, "+
+			"starts-at-end, stuck-offset, mixed-partitioners and producer-churn need a Weir broker.")
+	}
+	return lines
+}
+
 // print writes the findings about a topic, or all for "".
 func (r findingsReport) print(out io.Writer, topic string) {
-	scope, aboutGroups := "the groups and topics that this client is authorized to describe", 0
+	scope := "the groups and topics that this client is authorized to describe"
 	if topic != "" {
 		scope = fmt.Sprintf("topic %q and its clients", topic)
-		r.all = slices.DeleteFunc(r.all, func(f findings.Finding) bool {
-			if r.isDerived || f.Topic == topic { // derived findings are about users of the topic
-				return false
-			}
-			if f.Topic == "" && f.Severity == findings.Fact { // it may explain why the topic is not read
-				return false
-			}
-			if f.Topic == "" || f.Name == findings.UnevenMembers { // the group may read this topic, too
-				aboutGroups++
-			}
-			return true
-		})
 	}
-	found, facts := findings.Split(r.all)
+	selected, aboutGroups := r.about(topic)
+	found, facts := findings.Split(selected)
 	switch {
 	case len(found) > 0:
 		fmt.Fprintf(out, "\nFindings about %s:\n%s\n", scope, commands.FormatFindings(found))
@@ -114,17 +135,7 @@ func (r findingsReport) print(out io.Writer, topic string) {
 	if len(facts) > 0 {
 		fmt.Fprintf(out, "Facts about the present state, which need not be mistakes:\n%s\n", commands.FormatFindings(facts))
 	}
-	if r.missing != nil {
-		fmt.Fprintf(out, "Findings may be missing: %s\n", commands.EscapeHidden(r.missing.Error()))
-	}
-	if r.damageUnknown != nil {
-		fmt.Fprintf(out, "Damaged replicas were not checked: %s\n", commands.EscapeHidden(r.damageUnknown.Error()))
-	}
-	if aboutGroups > 0 {
-		fmt.Fprintf(out, "Findings about whole groups: %d. Run the doctor without --topic to see them.\n", aboutGroups)
-	}
-	if r.isDerived {
-		fmt.Fprintln(out, "This cluster does not report findings, so only admin requests were used. member-timeouts, "+
-			"starts-at-end, stuck-offset, mixed-partitioners and producer-churn need a Weir broker.")
+	for _, line := range r.gaps(aboutGroups) {
+		fmt.Fprintln(out, commands.EscapeHidden(line))
 	}
 }

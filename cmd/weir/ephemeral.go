@@ -24,6 +24,9 @@ import (
 // ephemeralFlag names --ephemeral as the source of settings.
 const ephemeralFlag = ephemeral.Flag
 
+// secureFlag names --secure in the same way.
+const secureFlag = "--secure"
+
 // ephemeralBroker is what --ephemeral changes: a program in any language starts such a broker for
 // its tests. docs/ephemeral.md is the promise to these programs.
 type ephemeralBroker struct {
@@ -55,7 +58,8 @@ func (e *ephemeralBroker) watch() {
 	e.closed = ephemeral.Closed(os.Stdin)
 }
 
-// addDefaults puts the settings of an ephemeral broker before those that the user has given.
+// addDefaults puts the settings of an ephemeral broker before those that the user has given. Repeated
+// calls use the same directory and credentials.
 func (e *ephemeralBroker) addDefaults(given []config.Source) (_ []config.Source, err error) {
 	if !e.on && e.secure != "" {
 		return nil, errors.New("--secure requires --ephemeral: docs/security.md explains how to secure other brokers")
@@ -64,12 +68,12 @@ func (e *ephemeralBroker) addDefaults(given []config.Source) (_ []config.Source,
 		return given, nil
 	}
 	defaults := map[string]string{
-		"listeners":                 "PLAINTEXT://127.0.0.1:0",
-		"http.listeners":            "http://127.0.0.1:0",
-		"schema.registry.listeners": "http://127.0.0.1:0",
-		"rest.listeners":            "http://127.0.0.1:0",
-		"reset.enable":              "true",
-		"control.enable":            "true",
+		"listeners":       "PLAINTEXT://127.0.0.1:0",
+		"http.listeners":  "http://127.0.0.1:0",
+		registryListeners: "http://127.0.0.1:0",
+		"rest.listeners":  "http://127.0.0.1:0",
+		"reset.enable":    "true",
+		"control.enable":  "true",
 	}
 	maps.Copy(defaults, config.ForTests())
 	isGiven := func(key string) bool {
@@ -79,7 +83,7 @@ func (e *ephemeralBroker) addDefaults(given []config.Source) (_ []config.Source,
 		})
 	}
 	hasDirs := isGiven("log.dir") || isGiven("log.dirs")
-	if !hasDirs || e.secure != "" {
+	if e.directory == nil && (!hasDirs || e.secure != "") {
 		if e.directory, err = ephemeral.NewDirectory(); err != nil {
 			return nil, err
 		}
@@ -88,11 +92,13 @@ func (e *ephemeralBroker) addDefaults(given []config.Source) (_ []config.Source,
 		defaults["log.dirs"] = e.directory.Data()
 	}
 	e.sources = []config.Source{config.FromMap(ephemeralFlag, defaults)}
-	if e.secure != "" {
+	if e.secure != "" && e.secured.Broker == nil {
 		if e.secured, err = e.directory.Secure(e.secure, isGiven("authorizer.class.name")); err != nil {
 			return nil, err
 		}
-		e.sources = append(e.sources, config.FromMap("--secure", e.secured.Broker))
+	}
+	if e.secure != "" {
+		e.sources = append(e.sources, config.FromMap(secureFlag, e.secured.Broker))
 	}
 	e.sources = append(e.sources, given...)
 	if isGiven("zookeeper.connect") { // a test's broker must not join the cluster of its environment

@@ -64,12 +64,12 @@ func runTool(ctx context.Context, c tools.Command, given []string) int {
 	return run(ctx, args, tools.Streams{In: os.Stdin, Out: os.Stdout, Err: os.Stderr})
 }
 
-// kafkaCommands are the entries of Kafka's tools in the help.
+// kafkaCommands lets completion and suggestions know Kafka's tools.
 func kafkaCommands(p process) []*cobra.Command {
 	var all []*cobra.Command
 	for _, c := range tools.All {
 		all = append(all, &cobra.Command{
-			Use: c.Name, Short: c.Short, GroupID: kafkaGroup.ID, DisableFlagParsing: true,
+			Use: c.Name, Short: c.Short, DisableFlagParsing: true,
 			RunE: func(cmd *cobra.Command, args []string) error {
 				code := c.Run(cmd.Context(), args, tools.Streams{In: os.Stdin, Out: p.out, Err: p.err})
 				if code != 0 {
@@ -86,5 +86,3 @@ func kafkaCommands(p process) []*cobra.Command {
 type exitCode int
 
 func (e exitCode) Error() string { return fmt.Sprintf("exit code %d", int(e)) }
-
-var kafkaGroup = &cobra.Group{ID: "kafka", Title: "Kafka's commands, for any Kafka cluster:"}

@@ -78,22 +78,15 @@ func (p process) printError(err error) {
 
 func rootCommand(p process) *cobra.Command {
 	root := &cobra.Command{
-		Use:   "weir",
-		Short: "Run a broker or a proxy for Kafka clients",
-		Long: `Weir is a broker for Apache Kafka's clients and tools, and a proxy for Kafka clusters.
-
-Without a command, weir runs a broker on localhost:9092 that stores its data in ./data.`,
-		Example: `  weir                                    run a broker
-  weir broker server.properties           run a broker with a configuration file
-  weir proxy --upstream kafka:9092        run a proxy in front of a cluster
-  weir config print --origin              print all configs and where they come from`,
+		Use:           "weir",
+		Short:         "Run a broker or a proxy for Kafka clients",
 		Args:          unknownCommand,
 		Version:       versionLine(),
 		SilenceErrors: true,
 		SilenceUsage:  true,
 	}
 	root.SetVersionTemplate("{{.Version}}\n")
-	root.SetUsageTemplate(strings.ReplaceAll(root.UsageTemplate(), ".FlagUsages ", ".FlagUsagesWrapped 100 "))
+	setUpHelp(root)
 	root.SetOut(p.out)
 	root.SetErr(p.err)
 	brokerFlags(root, p)
@@ -102,7 +95,6 @@ Without a command, weir runs a broker on localhost:9092 that stores its data in 
 		exportCommand(p), doctorCommand(p),
 		proxyCommand(p), registryCommand(p), restCommand(p), replayCommand(p),
 		certificateCommand(p), configCommand(p), versionCommand(p), installCommand(p))
-	root.AddGroup(shortGroup, kafkaGroup)
 	root.AddCommand(shortCommands(p)...)
 	root.AddCommand(kafkaCommands(p)...)
 	root.SetFlagErrorFunc(explainFlag)

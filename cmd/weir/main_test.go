@@ -227,6 +227,9 @@ func TestHelp(t *testing.T) {
 		if code != 0 || errs != "" || !strings.Contains(out, "Usage:") || c.Short == "" {
 			t.Errorf("%v: exit %d %q %q", args, code, out, errs)
 		}
+		if strings.Contains(out, "[=true") {
+			t.Errorf("%v: a boolean flag shows a value:\n%s", args, out)
+		}
 		for line := range strings.Lines(out) {
 			if len(line) > 101 {
 				t.Errorf("%v: more than 100 columns: %s", args, line)

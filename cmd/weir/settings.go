@@ -22,6 +22,7 @@ type settingFlags struct {
 	emulate   string
 	kafkaData string
 	ephemeral ephemeralBroker
+	ports     portFlags
 }
 
 func (f *settingFlags) add(c *cobra.Command) {
@@ -94,6 +95,18 @@ func (f *settingFlags) resolve(environ []string) (*config.Static, []config.Warni
 	if f.fixtures != "" {
 		given = append(given, "fixtures="+f.fixtures)
 	}
+	s, warnings, err := f.merge(environ, file, given)
+	if err != nil {
+		return s, warnings, err
+	}
+	more, err := f.ports.configs(s)
+	if len(more) == 0 {
+		return s, warnings, err
+	}
+	return f.merge(environ, file, append(given, more...)) // the image derives other configs from them
+}
+
+func (f *settingFlags) merge(environ []string, file config.Source, given []string) (*config.Static, []config.Warning, error) {
 	sets, err := config.FromSets(given)
 	if err != nil {
 		return nil, nil, err
