@@ -13,12 +13,12 @@ import (
 	"strings"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"weir/client"
 	"weir/client/jsonline"
 	"weir/internal/httpmemory"
+	"weir/internal/partitioner"
 	"weir/internal/producer"
 	"weir/internal/recordjson"
 )
@@ -79,10 +79,16 @@ func (s *Console) importLines(w http.ResponseWriter, r *http.Request) {
 	_ = json.NewEncoder(w).Encode(result) // fails if the browser has gone
 }
 
+// importState is what the browser carries from one part to the next.
+type importState struct {
+	recordjson.Splitter
+	Partitioner partitioner.Kind `json:",omitempty"` // found once, so that a key has one partition
+}
+
 // importPart is the part of a file that one request has. Unless it is the last, it can end in the
 // middle of a record.
 type importPart struct {
-	recordjson.Splitter
+	importState
 	isFirst, isLast bool
 	records         []*kgo.Record
 	numbers         []int // the line of each record, or its element in an array
@@ -91,7 +97,7 @@ type importPart struct {
 func newImportPart(query url.Values) (*importPart, error) {
 	p := &importPart{isLast: !query.Has("more")}
 	if resume := query.Get("resume"); resume != "" {
-		if err := json.Unmarshal([]byte(resume), &p.Splitter); err != nil {
+		if err := json.Unmarshal([]byte(resume), &p.importState); err != nil {
 			return nil, invalid("The position in the file is invalid.")
 		}
 		return p, nil
@@ -116,6 +122,14 @@ func (c *cluster) importBody(r *http.Request, body []byte, result *importedLines
 		return err
 	}
 	wrong := c.parsePart(ctx, t.Topic, part, body, result)
+	if wrong == nil {
+		part.Partitioner = c.records.place(ctx, t, part.Partitioner, part.records...)
+		if text := describePartitioner(part.Partitioner); text != "" {
+			result.Warnings["partitioner"] = text
+		}
+		state, err := json.Marshal(part.importState)
+		result.Resume, wrong = string(state), err
+	}
 	if r.URL.Query().Get("action") != "write" {
 		result.Records = len(part.records)
 		if part.isFirst {
@@ -126,7 +140,7 @@ func (c *cluster) importBody(r *http.Request, body []byte, result *importedLines
 	if wrong != nil {
 		return wrong
 	}
-	return c.writePart(ctx, t, part, result)
+	return c.writePart(ctx, part, result)
 }
 
 // parsePart parses the complete records in body, up to the first mistake.
@@ -138,9 +152,7 @@ func (c *cluster) parsePart(ctx context.Context, topic string, p *importPart, bo
 		n, text, err := p.Split(body[result.Used:], p.isLast)
 		result.Used += n
 		if err == nil && text == nil {
-			state, err := json.Marshal(p.Splitter)
-			result.Resume = string(state)
-			return err
+			return nil
 		}
 		record := &kgo.Record{Topic: topic}
 		if err == nil {
@@ -163,15 +175,13 @@ func (c *cluster) parsePart(ctx context.Context, topic string, p *importPart, bo
 }
 
 // writePart writes the records of a part. All earlier parts have been acknowledged.
-func (c *cluster) writePart(ctx context.Context, t kadm.TopicDetail, p *importPart, result *importedLines) error {
+func (c *cluster) writePart(ctx context.Context, p *importPart, result *importedLines) error {
 	outcome := jsonline.Outcome{Unit: "line"}
 	if p.At.Element > 0 {
 		outcome.Unit = "element"
 	}
-	choose := kgo.StickyKeyPartitioner(nil).ForTopic(t.Topic)
-	for i, record := range p.records {
-		record.Partition = int32(choose.Partition(record, len(t.Partitions)))
-		outcome.Sent(p.numbers[i])
+	for _, number := range p.numbers {
+		outcome.Sent(number)
 	}
 	results, err := c.records.write(ctx, p.records...)
 	if err != nil {

@@ -9,14 +9,18 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"math/rand/v2"
 	"net/http"
 	"net/url"
 	"strings"
 	"time"
 	"unicode/utf8"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"weir/client"
+	"weir/internal/partitioner"
 	"weir/registry/records"
 )
 
@@ -233,10 +237,11 @@ func (s *Console) produce(k *cluster, r *http.Request) (string, error) {
 	if partition < 0 && record.Topic == old.Topic && bytes.Equal(record.Key, old.Key) {
 		partition = int64(old.Partition) // its producer may have another partitioner
 	}
-	if partition < 0 {
-		partition = int64(kgo.StickyKeyPartitioner(nil).ForTopic(t.Topic).Partition(record, len(t.Partitions)))
-	}
 	record.Partition = int32(partition)
+	var keyedBy partitioner.Kind
+	if partition < 0 {
+		keyedBy = k.records.place(r.Context(), t, "", record)
+	}
 	if int(partition) >= len(t.Partitions) {
 		return "", invalid("Topic %s has no partition %d.", t.Topic, partition)
 	}
@@ -246,5 +251,55 @@ func (s *Console) produce(k *cluster, r *http.Request) (string, error) {
 	if err = cmp.Or(err, results.FirstErr()); err != nil {
 		return "", k.ProduceError(record, err)
 	}
-	return fmt.Sprintf("/topics/%s/%d/%d?done=produced", t.Topic, record.Partition, record.Offset), nil
+	done := "produced"
+	if describePartitioner(keyedBy) != "" {
+		done += "-" + string(keyedBy)
+	}
+	return fmt.Sprintf("/topics/%s/%d/%d?done=%s", t.Topic, record.Partition, record.Offset, done), nil
+}
+
+func init() {
+	for _, k := range partitioner.Kinds[1:] {
+		notices["produced-"+string(k)] = notices["produced"] + " " + describePartitioner(k)
+	}
+}
+
+// describePartitioner returns a sentence about a partitioner, or "" for the default.
+func describePartitioner(k partitioner.Kind) string {
+	if k == "" || k == partitioner.Java {
+		return ""
+	}
+	return fmt.Sprintf("The console uses %s's partitioner, which fits the keys in this topic.", k)
+}
+
+// place sets the partitions of records, and returns their partitioner. If that is "", the first key
+// makes it sample the topic.
+func (c *recordReader) place(ctx context.Context, t kadm.TopicDetail, k partitioner.Kind, all ...*kgo.Record) partitioner.Kind {
+	partitions := int32(len(t.Partitions))
+	keyless := rand.Int32N(partitions)
+	for _, r := range all {
+		if r.Partition = keyless; r.Key == nil {
+			continue
+		}
+		if k == "" {
+			k = c.findPartitioner(ctx, t)
+		}
+		r.Partition = k.Partition(r.Key, partitions)
+	}
+	return k
+}
+
+// findPartitioner samples a topic within the memory for reads.
+func (c *recordReader) findPartitioner(ctx context.Context, t kadm.TopicDetail) partitioner.Kind {
+	ctx, cancel := context.WithTimeout(ctx, client.SampleTime)
+	defer cancel()
+	select {
+	case c.reads <- struct{}{}:
+		defer func() { <-c.reads }()
+	case <-ctx.Done():
+		return partitioner.Java
+	}
+	reader := c.NewReader(t, client.ReadUncommitted)
+	reader.Decompressor = newUnpacker(ctx, maxOne)
+	return reader.FindPartitioner(ctx)
 }

@@ -96,6 +96,12 @@ func (o *Observer) addUse(u findings.ProducerUse) {
 	}
 }
 
+// isHandWritten reports whether a client is one of the everyday commands or the console. A record that a
+// person writes there is no reason to change an application's partitioner, which would move all its keys.
+func isHandWritten(c findings.Client) bool {
+	return c.IsWeir() && (c.ID == "weir" || c.ID == findings.ConsoleClientID)
+}
+
 // sampleKeys reads the keys of batches. Small batches come first, so that a bulk producer cannot use
 // up the budget of the others.
 func (o *Observer) sampleKeys(img *controller.Image, batches []sampledBatch) (all []findings.KeySample) {
@@ -112,7 +118,7 @@ func (o *Observer) sampleKeys(img *controller.Image, batches []sampledBatch) (al
 		if stored -= s.size; stored < 0 || decompressed < 0 {
 			break
 		}
-		if t == nil {
+		if t == nil || isHandWritten(s.who.Client) {
 			continue
 		}
 		o.cfg.Replicas.Peek(s.id, s.offset, 1, partition.ReadToEnd, func(b record.Batch) bool {

@@ -32,6 +32,21 @@ func (p *Parser) EncodeText(ctx context.Context, r *kgo.Record, part records.Par
 	return p.encode(ctx, r, part, recordjson.Data{JSON: part.Of(r)}, "")
 }
 
+// MayTakeArray reports false if the schema of a topic's values is known to reject arrays. An array in the
+// input is then a list of values.
+func (p *Parser) MayTakeArray(ctx context.Context, topic string) bool {
+	ref, err := p.choose(ctx, topic, records.Value, recordjson.Schema{})
+	if err != nil {
+		return true // the first value reports it
+	}
+	d, err := p.Codec.Describe(ctx, topic, records.Value, ref)
+	if err != nil || bytes.HasPrefix(d.Sample, []byte("[")) { // its schema can forbid an empty one
+		return true
+	}
+	_, err = p.Codec.WriteStandard(ctx, &kgo.Record{Topic: topic}, records.Value, ref, []byte("[]"))
+	return err == nil
+}
+
 func (p *Parser) encode(ctx context.Context, r *kgo.Record, part records.Part, d recordjson.Data, form string) error {
 	// As in fixtures, a line's form also applies to a key that is an object.
 	if d.JSON == nil || !d.Encode && !p.EncodeAll && (form == "" || d.JSON[0] != '{') {

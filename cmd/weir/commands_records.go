@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"weir/cmd/weir/commands"
+	"weir/internal/partitioner"
 	"weir/registry/records"
 )
 
@@ -19,7 +20,8 @@ var idLocations = []string{string(records.InPrefix), string(records.InHeader)}
 func produceCommand(p process) *cobra.Command {
 	f := &shortFlags{process: p}
 	var what commands.Writing
-	var key, idIn string
+	var key, idIn, keyedBy string
+	var partition int32
 	var headers []string
 	c := &cobra.Command{
 		Use:   "produce topic",
@@ -27,9 +29,14 @@ func produceCommand(p process) *cobra.Command {
 		Long: `Produce each line of standard input as a record. With --json, the lines are records as weir consume
 --json or kcat -J prints them; their topic, partition and offset are ignored.
 
+Keys are partitioned as by Kafka's Java producer, unless the keys in the topic prove that its producers
+use librdkafka's or sarama's partitioner.
+
 If the topic does not exist, the broker creates it, unless auto.create.topics.enable is false.`,
 		Example: `  weir produce orders < orders.txt
   echo '{"amount": 12.50}' | weir produce payments --readable --key anna --header source=shell
+  weir produce users --key anna --tombstone
+  weir produce images --key logo --value-file logo.png
   weir consume orders --json | weir produce copy --json`,
 		Args: func(c *cobra.Command, args []string) error {
 			if len(args) > 1 {
@@ -56,6 +63,12 @@ If the topic does not exist, the broker creates it, unless auto.create.topics.en
 			if idIn != "" && !slices.Contains(idLocations, idIn) {
 				return fmt.Errorf("--schema-id-in %q: must be prefix or header", idIn)
 			}
+			if what.Partitioner = partitioner.Kind(keyedBy); keyedBy != "" && !slices.Contains(partitioner.Kinds, what.Partitioner) {
+				return fmt.Errorf("--partitioner %q: must be java (murmur2), librdkafka (CRC32) or sarama (FNV-1a)", keyedBy)
+			}
+			if c.Flags().Changed("partition") {
+				what.Partition = &partition
+			}
 			what.Topic, what.IDIn = args[0], records.Location(idIn)
 			what.UseSchemas = what.UseSchemas || idIn != ""
 			f.findRegistry(&what.Schemas)
@@ -68,6 +81,10 @@ If the topic does not exist, the broker creates it, unless auto.create.topics.en
 	c.Flags().BoolVar(&what.Keys, "keys", false, "each line is a key, a tab and a value")
 	c.Flags().BoolVar(&what.KeepPartitions, "keep-partitions", false,
 		"with --json, write each record to the partition that its line specifies")
+	c.Flags().Int32VarP(&partition, "partition", "p", 0, "write all records to the partition with this `number`")
+	c.Flags().Var(filled{&keyedBy}, "partitioner", "partition keys as this `client` does: java, librdkafka or sarama")
+	c.Flags().BoolVar(&what.Tombstone, "tombstone", false, "write a null value for --key, or else for the key in each line")
+	c.Flags().Var(filled{&what.ValueFile}, "value-file", "write this whole `file` as one value; - for standard input")
 	c.PersistentFlags().Lookup("json").Usage = "each line is a record in JSON"
 	f.addRegistry(c, &what.Schemas, "encode", "encode JSON values")
 	c.Flags().BoolVar(&what.Readable, "readable", false, "like --encode, for JSON as the console and consume --readable show it")
@@ -83,8 +100,22 @@ If the topic does not exist, the broker creates it, unless auto.create.topics.en
 	c.MarkFlagsMutuallyExclusive("schema-id-in", "schema-file")
 	c.MarkFlagsMutuallyExclusive("key", "keys")
 	c.MarkFlagsMutuallyExclusive("key", "json")
+	c.MarkFlagsMutuallyExclusive("partition", "keep-partitions")
+	c.MarkFlagsMutuallyExclusive("partition", "partitioner")
+	c.MarkFlagsMutuallyExclusive("tombstone", "value-file", "keys")
+	c.MarkFlagsMutuallyExclusive("tombstone", "value-file", "json")
+	_ = c.RegisterFlagCompletionFunc("partitioner", completeNames(partitioner.Kinds))
 	_ = c.RegisterFlagCompletionFunc("schema-id-in", cobra.FixedCompletions(idLocations, cobra.ShellCompDirectiveNoFileComp))
 	return c
+}
+
+// completeNames completes the value of a flag with one of some constants.
+func completeNames[T ~string](all []T) cobra.CompletionFunc {
+	var names []string
+	for _, name := range all {
+		names = append(names, string(name))
+	}
+	return cobra.FixedCompletions(names, cobra.ShellCompDirectiveNoFileComp)
 }
 
 func consumeCommand(p process) *cobra.Command {

@@ -359,7 +359,7 @@ function importFile(form) {
     try {
       end = await sendLines(file, action, (at, records, first, warnings) => {
         if (mine !== run || halted) return false;
-        for (const kind in writes ? {} : warnings) warned[kind] ??= warnings[kind];
+        for (const kind in warnings) if (!writes || kind === "partitioner") warned[kind] ??= warnings[kind];
         list(Object.values(warned));
         if (first) {
           rows.replaceChildren(...new DOMParser().parseFromString("<table><tbody>" + first + "</tbody></table>", "text/html").querySelectorAll("tr"));

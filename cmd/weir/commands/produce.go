@@ -5,15 +5,18 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"weir/client"
 	"weir/client/jsonline"
+	"weir/internal/partitioner"
 	producing "weir/internal/producer"
 	"weir/registry/records"
 )
@@ -23,6 +26,10 @@ type Writing struct {
 	Topic          string
 	Keys           bool               // a line is a key, a tab and a value
 	KeepPartitions bool               // records in JSON go to the partitions that they specify
+	Partition      *int32             // of all records, or nil
+	Partitioner    partitioner.Kind   // "" for the one that the topic's keys prove, or else Java's
+	Tombstone      bool               // values are null. Without Key, a line is a key
+	ValueFile      string             // its contents are the only value; "-" for the standard input
 	Key            []byte             // of all records, or nil
 	Headers        []kgo.RecordHeader // are added to all records
 	IDIn           records.Location   // "" for where each line says, or the prefix
@@ -50,13 +57,18 @@ func ProduceLines(ctx context.Context, o Options, s Streams, what Writing) error
 	p := &producer{what: what, progress: newProgress(s.Err, "written"), wake: make(chan struct{}, 1),
 		outcome: jsonline.Outcome{Unit: "line"}, limit: limit}
 	p.batchLimit.Store(int32(min(limit, maxBatch)))
-	opts = append(opts, kgo.DefaultProduceTopic(what.Topic),
+	opts = append(opts, kgo.DefaultProduceTopic(what.Topic), kgo.RecordPartitioner(linePartitioner{}),
 		kgo.ProducerBatchMaxBytesFn(func(string) int32 { return p.batchLimit.Load() }))
-	if what.KeepPartitions {
-		if !o.JSON {
-			return errors.New("--keep-partitions requires --json: only records in JSON specify a partition")
+	if what.KeepPartitions && !o.JSON {
+		return errors.New("--keep-partitions requires --json: only records in JSON specify a partition")
+	}
+	if what.ValueFile != "" && what.ValueFile != "-" {
+		file, err := os.Open(what.ValueFile)
+		if err != nil {
+			return fmt.Errorf("--value-file: %w", err)
 		}
-		opts = append(opts, kgo.RecordPartitioner(keepPartitions{}))
+		defer file.Close()
+		s.In = file
 	}
 	c, err := connectWith(ctx, o, s, configs, opts...)
 	if err != nil {
@@ -76,14 +88,23 @@ func ProduceLines(ctx context.Context, o Options, s Streams, what Writing) error
 	if err := p.prepareSchemas(ctx); err != nil {
 		return err
 	}
-	topic, err := c.find(ctx, what.Topic)
-	p.partitions = len(topic.Partitions)
+	p.topic, err = c.find(ctx, what.Topic)
+	p.partitions = len(p.topic.Partitions)
 	if missing, ok := errors.AsType[*unknownTopic](err); ok {
 		c.announceNewTopic(missing)
 	} else if err != nil {
 		return c.Explain(err)
 	}
-	if Terminal(s.In) {
+	if !what.UseSchemas {
+		p.needsSchema = c.topicSchemas(ctx, what.Topic, what.Schemas)
+	}
+	switch {
+	case !Terminal(s.In), what.Tombstone && what.Key != nil:
+	case what.ValueFile != "":
+		fmt.Fprintf(s.Err, "%s: the input is one record of topic %s. End with %s.\n", c.Server, what.Topic, endOfInput)
+	case what.Tombstone:
+		fmt.Fprintf(s.Err, "%s: each line is a key to delete in topic %s. End with %s.\n", c.Server, what.Topic, endOfInput)
+	default:
 		fmt.Fprintf(s.Err, "%s: each line is a record of topic %s. End with %s.\n", c.Server, what.Topic, endOfInput)
 	}
 	if o.JSON {
@@ -118,6 +139,8 @@ type producer struct {
 	fits         int          // the size up to which records are batched; see readLimit
 	isLimitKnown bool
 	alone        *producing.Writer // for larger records
+	topic        kadm.TopicDetail  // at the start
+	needsSchema  [2]bool           // by part: the topic has a schema, and no record without one has been reported yet
 	partitions   int               // of the topic; 0 until it exists
 	wake         chan struct{}     // the producer is stopped, and the last line in flight has a result
 
@@ -226,6 +249,7 @@ type numbered struct {
 	record  kgo.Record
 	line    int
 	placed  bool // record.Partition is set
+	keyedBy partitioner.Kind
 	isAlone bool // it may not fit a batch, or the topic
 }
 
@@ -239,7 +263,7 @@ const (
 // read sends the lines until the input ends or the producer is stopped. Lines that were read are
 // sent even if the context ends meanwhile.
 func (p *producer) read(ctx context.Context) error {
-	in := p.newInput()
+	in := p.newInput(ctx)
 	background, done := context.WithoutCancel(ctx), p.done
 	var free []numbered
 	for first := true; in.Scan(); first = false {
@@ -258,10 +282,10 @@ func (p *producer) read(ctx context.Context) error {
 				return p.Explain(err)
 			}
 		}
-		if id := n.record.Partition; n.placed && (id < 0 || int(id) >= p.partitions) {
-			return fmt.Errorf("%s: topic %s has no partition %d: it has %s; add partitions, or omit "+
-				"--keep-partitions", in.position(), p.what.Topic, id, count(p.partitions, "partition"))
+		if err := p.place(ctx, n); err != nil {
+			return fmt.Errorf("%s: %w", in.position(), err)
 		}
+		in.warnIfPlain(&n.record)
 		if first {
 			p.readLimit(ctx)
 		}
@@ -286,6 +310,30 @@ func (p *producer) read(ctx context.Context) error {
 	p.lock.Lock()
 	defer p.lock.Unlock()
 	p.complete = true
+	return nil
+}
+
+// place decides how a record gets its partition. It samples the topic at the first key that needs it.
+func (p *producer) place(ctx context.Context, n *numbered) error {
+	flag := "--keep-partitions"
+	if p.what.Partition != nil {
+		n.record.Partition, n.placed, flag = *p.what.Partition, true, "--partition"
+	}
+	if id := n.record.Partition; n.placed && (id < 0 || int(id) >= p.partitions) {
+		return fmt.Errorf("topic %s has no partition %d: it has %s; add partitions, or omit %s",
+			p.what.Topic, id, count(p.partitions, "partition"), flag)
+	}
+	if !n.placed && n.record.Key != nil && p.what.Partitioner == "" {
+		p.what.Partitioner = p.NewReader(p.topic, client.ReadUncommitted).FindPartitioner(ctx)
+		if p.what.Partitioner != partitioner.Java {
+			p.clear()
+			p.lock.Lock()
+			defer p.lock.Unlock()
+			fmt.Fprintf(p.Err, "%s: using %s's partitioner, which fits the keys in topic %s; --partitioner chooses another\n",
+				p.Server, p.what.Partitioner, p.what.Topic)
+		}
+	}
+	n.keyedBy = p.what.Partitioner
 	return nil
 }
 
@@ -351,29 +399,26 @@ func (p *producer) done(r *kgo.Record, err error) {
 	}
 }
 
-// keepPartitions is a partitioner that leaves placed records where they are. Other records go where
-// Kafka's producer would put them.
-type keepPartitions struct{ kgo.TopicPartitioner }
+// linePartitioner applies what place has decided. It leaves the other records to kgo's default.
+type linePartitioner struct{ kgo.TopicBackupPartitioner }
 
 // ForTopic implements kgo.Partitioner.
-func (keepPartitions) ForTopic(topic string) kgo.TopicPartitioner {
-	return keepPartitions{kgo.StickyKeyPartitioner(nil).ForTopic(topic)}
+func (linePartitioner) ForTopic(topic string) kgo.TopicPartitioner {
+	return linePartitioner{kgo.UniformBytesPartitioner(64<<10, true, true, nil).ForTopic(topic).(kgo.TopicBackupPartitioner)}
 }
 
 // RequiresConsistency implements kgo.TopicPartitioner.
-func (k keepPartitions) RequiresConsistency(r *kgo.Record) bool {
-	return r.Context.(*numbered).placed || k.TopicPartitioner.RequiresConsistency(r)
+func (linePartitioner) RequiresConsistency(r *kgo.Record) bool {
+	return r.Context.(*numbered).placed || r.Key != nil
 }
 
-// Partition implements kgo.TopicPartitioner.
-func (k keepPartitions) Partition(r *kgo.Record, n int) int {
-	if r.Context.(*numbered).placed {
+// PartitionByBackup implements kgo.TopicBackupPartitioner.
+func (l linePartitioner) PartitionByBackup(r *kgo.Record, partitions int, backup kgo.TopicBackupIter) int {
+	switch n := r.Context.(*numbered); {
+	case n.placed:
 		return int(r.Partition)
+	case r.Key != nil:
+		return int(n.keyedBy.Partition(r.Key, int32(partitions)))
 	}
-	return k.TopicPartitioner.Partition(r, n)
-}
-
-// OnNewBatch implements kgo.TopicPartitionerOnNewBatch.
-func (k keepPartitions) OnNewBatch() {
-	k.TopicPartitioner.(kgo.TopicPartitionerOnNewBatch).OnNewBatch()
+	return l.TopicBackupPartitioner.PartitionByBackup(r, partitions, backup)
 }

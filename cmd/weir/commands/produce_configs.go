@@ -37,7 +37,11 @@ func producerOptions(p client.Properties, warnings io.Writer) (opts []kgo.Opt, l
 func (s *Session) warnIgnoredConfigs() {
 	for _, name := range []string{"acks", "partitioner", "partitioner.class", "partitioner.ignore.keys", "transactional.id"} {
 		if value := s.settings[name]; !slices.Contains([]string{"", "all", "-1", "false", "murmur2_random"}, value) {
-			s.warn("weir produce ignores %s=%s in %s", name, value, s.Config)
+			advice := ""
+			if name == "partitioner" || name == "partitioner.class" {
+				advice = "; use --partitioner"
+			}
+			s.warn("weir produce ignores %s=%s in %s%s", name, value, s.Config, advice)
 		}
 	}
 }

@@ -8,6 +8,9 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"weir/client/jsonline"
 	"weir/internal/recordjson"
@@ -26,15 +29,25 @@ type input struct {
 	block    []byte // clone appends to it
 }
 
-func (p *producer) newInput() *input {
-	in := &input{producer: p, isJSON: p.JSON || p.what.UseSchemas && !p.what.Keys}
-	if in.isJSON {
-		if !p.JSON {
-			in.splitter.Layout = recordjson.Lines // a value can be an array
+func (p *producer) newInput(ctx context.Context) *input {
+	in := &input{producer: p}
+	switch w := &p.what; {
+	case w.Tombstone && w.Key != nil:
+		in.Scanner = bufio.NewScanner(strings.NewReader("\n")) // one record, without any input
+	case w.ValueFile != "" && !w.UseSchemas:
+		in.Scanner = bufio.NewScanner(p.In)
+		in.Split(splitWhole)
+	case p.JSON || w.UseSchemas && !w.Keys && !w.Tombstone:
+		if in.isJSON = true; !p.JSON && (w.ValueFile != "" || p.parser.MayTakeArray(ctx, w.Topic)) {
+			in.splitter.Layout = recordjson.Lines // an array is one value
 		}
 		in.Scanner = bufio.NewScanner(p.In)
-		in.Split(in.splitter.Split)
-	} else {
+		if w.ValueFile == "" {
+			in.Split(in.splitter.Split)
+		} else {
+			in.Split(in.splitOneValue)
+		}
+	default:
 		lines, isWide := readLines(p.In)
 		if isWide {
 			p.warnf("the input is UTF-16, as PowerShell writes it; the records are converted to UTF-8")
@@ -44,6 +57,43 @@ func (p *producer) newInput() *input {
 	in.Buffer(make([]byte, inputSize), maxLine)
 	p.parser.Warn = func(_, text string) { p.warnf("%s: %s", in.position(), text) }
 	return in
+}
+
+// splitWhole is a bufio.SplitFunc for which all input is one token, even if it is empty.
+func splitWhole(data []byte, atEOF bool) (int, []byte, error) {
+	if !atEOF {
+		return 0, nil, nil
+	}
+	return len(data), data, bufio.ErrFinalToken
+}
+
+// splitOneValue is a bufio.SplitFunc for input that must be a single JSON value.
+func (in *input) splitOneValue(data []byte, atEOF bool) (int, []byte, error) {
+	if !atEOF {
+		return 0, nil, nil
+	}
+	n, value, err := in.splitter.Split(data, true)
+	if err != nil {
+		return 0, nil, err
+	}
+	if _, next, err := in.splitter.Split(data[n:], true); value == nil || next != nil || err != nil {
+		return 0, nil, errors.New("--value-file needs exactly one JSON value to encode; pass several on standard input, without the flag")
+	}
+	return len(data), value, bufio.ErrFinalToken
+}
+
+// warnIfPlain reports the first key and the first value that the topic's consumers cannot deserialize.
+func (in *input) warnIfPlain(r *kgo.Record) {
+	for _, part := range [...]records.Part{records.Key, records.Value} {
+		if !in.needsSchema[part] || part.Of(r) == nil {
+			continue
+		}
+		if _, isEncoded := records.Find(r, part); !isEncoded {
+			in.needsSchema[part] = false
+			in.warnf("%s: the %s is written without a schema, although subject %s has one, so consumers may fail to "+
+				"deserialize it. To encode JSON, add --readable", in.position(), part, part.Subject(r.Topic))
+		}
+	}
 }
 
 func (in *input) position() recordjson.Position { return in.splitter.At }
@@ -68,7 +118,14 @@ func (in *input) parse(ctx context.Context, n *numbered) error {
 		return in.advise(err)
 	}
 	r.Key, r.Value, r.Headers = in.what.Key, in.clone(in.Bytes()), in.what.Headers
-	if in.what.Keys {
+	switch {
+	case in.what.Tombstone && r.Key == nil && len(r.Value) == 0:
+		return errors.New("the line is empty: with --tombstone and without --key, each line is a key")
+	case in.what.Tombstone && r.Key == nil:
+		r.Key, r.Value = r.Value, nil
+	case in.what.Tombstone:
+		r.Value = nil
+	case in.what.Keys:
 		ok := false
 		if r.Key, r.Value, ok = bytes.Cut(r.Value, []byte("\t")); !ok {
 			return errors.New("no tab separates the key from the value")
