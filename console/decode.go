@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"weir/client/where"
+	"weir/internal/serializer"
 	"weir/registry/records"
 	"weir/registry/remote"
 	"weir/tools/stored"
@@ -95,8 +96,12 @@ func (c *decoder) read(ctx context.Context, r *kgo.Record, p records.Part, most 
 	if out = describe(data, most); out.Kind == "JSON" && indent {
 		out = describeJSON(data, most, indent)
 	}
+	if out.Kind == "number" && indent && isLikelyDouble(data) {
+		text, _ := serializer.Double.Append(nil, data)
+		out.Hint = fmt.Sprintf("As a double, this is %s. Filters and columns read it so with @%s.double.", text, p)
+	}
 	switch {
-	case err == nil, mayBeNumber(r, p), errors.Is(err, context.Canceled):
+	case err == nil, records.MayBeLong(r, p), errors.Is(err, context.Canceled):
 	case errors.Is(err, records.ErrNoRegistry):
 		ref, _ := records.Find(r, p)
 		out.Hint = fmt.Sprintf("This looks like data encoded with %s from a schema registry. The console "+
@@ -110,10 +115,9 @@ func (c *decoder) read(ctx context.Context, r *kgo.Record, p records.Part, most 
 	return out
 }
 
-// mayBeNumber reports whether what looks like a schema ID can be the beginning of a 64-bit integer.
-func mayBeNumber(r *kgo.Record, p records.Part) bool {
-	ref, _ := records.Find(r, p)
-	return ref.In == records.InPrefix && len(p.Of(r)) == 8
+// isLikelyDouble reports whether data, as a double, has a magnitude between about 1e-9 and 1e19.
+func isLikelyDouble(data []byte) bool {
+	return len(data) == 8 && data[0]&0x7f >= 0x3e && data[0]&0x7f <= 0x43
 }
 
 // unquoted returns the text of a JSON string.

@@ -44,7 +44,7 @@ func (c *cluster) chooseSchema(
 			}
 			return choice, nil
 		}
-		if ref, ok := records.Find(old, p); ok && !mayBeNumber(old, p) { // the user repairs the record
+		if ref, ok := records.Find(old, p); ok && !records.MayBeLong(old, p) { // the user repairs the record
 			ref.Message = message
 			return schemaChoice{ref: ref}, nil
 		}

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"sync/atomic"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -17,7 +18,7 @@ import (
 
 // undecoded has the first reasons why a search could not decode records. It is safe for concurrent use.
 type undecoded struct {
-	reason atomic.Value // a sentence
+	reason atomic.Value // a sentence, or "" if the filter has the reason
 	outage atomic.Pointer[remote.Unreachable]
 }
 
@@ -26,7 +27,7 @@ func (u *undecoded) note(matches bool, err error) bool {
 	if err == nil || matches {
 		return matches
 	}
-	if u.reason.Load() == nil {
+	if why, _ := u.reason.Load().(string); why == "" {
 		u.reason.Store(sentence(err.Error()))
 	}
 	if outage, ok := errors.AsType[*remote.Unreachable](err); ok {
@@ -41,7 +42,10 @@ func (q *query) filter(ctx context.Context, d *decoder) func(*kgo.Record) bool {
 	if q.Key == "" && q.Text == "" && q.Until == "" && q.conditions == nil {
 		return nil
 	}
-	text, usesKey, usesValue := strings.ToLower(q.Text), q.conditions.UsesKey(), q.conditions.UsesValue()
+	text := strings.ToLower(q.Text)
+	if now, err := parseTime("0s", q.Zone, time.Now()); err == nil { // in the browser's time zone
+		q.conditions.SetNow(now)
+	}
 	return func(r *kgo.Record) bool {
 		if q.Until != "" && !r.Timestamp.Before(q.until) { // timestamps can be out of order, so no offset ends it
 			return false
@@ -53,7 +57,7 @@ func (q *query) filter(ctx context.Context, d *decoder) func(*kgo.Record) bool {
 		if q.conditions == nil {
 			return true
 		}
-		fields, err := d.fields(ctx, r, usesKey, usesValue)
+		fields, err := q.conditions.Decode(ctx, d.codec, r)
 		q.undecoded.note(false, err)
 		return q.conditions.Match(fields)
 	}
@@ -62,15 +66,19 @@ func (q *query) filter(ctx context.Context, d *decoder) func(*kgo.Record) bool {
 // hints returns the reasons why a search may have found less than the user expects.
 func (q *query) hints() []string {
 	hints := q.conditions.Hints()
+	if omitted := q.conditions.Omissions(); omitted != "" {
+		hints = append([]string{omitted}, hints...)
+		q.undecoded.reason.CompareAndSwap(nil, "") // so that the next part of the search mentions it
+	}
 	if q.Looked > 0 { // the earlier records may have had the fields
 		for i := range hints {
 			hints[i] = "In the latest part of the search: " + hints[i]
 		}
 	}
-	if why, ok := q.undecoded.reason.Load().(string); ok {
+	if why, _ := q.undecoded.reason.Load().(string); why != "" {
 		hints = append(hints, "The fields of some records were not searched, because they cannot be decoded. "+why)
 	} else if q.Skipped {
-		hints = append(hints, "Earlier in the search, the fields of some records were not searched, because they could not be decoded.")
+		hints = append(hints, "Earlier in the search, the fields of some records were not searched, because they could not be decoded or compared.")
 	}
 	return hints
 }
@@ -111,21 +119,5 @@ func (c *decoder) mentions(ctx context.Context, r *kgo.Record, text string) (boo
 // fields returns a record for filters and columns. A part that is not wanted or cannot be decoded stays
 // as it is stored.
 func (c *decoder) fields(ctx context.Context, r *kgo.Record, key, value bool) (where.Record, error) {
-	out := where.Record{Key: r.Key, Value: r.Value, Headers: r.Headers}
-	var keyErr, valueErr error
-	if key && c.codec.Has(r, records.Key) {
-		out.Key, keyErr = c.asJSON(ctx, r, records.Key)
-	}
-	if value && c.codec.Has(r, records.Value) {
-		out.Value, valueErr = c.asJSON(ctx, r, records.Value)
-	}
-	return out, cmp.Or(valueErr, keyErr)
-}
-
-func (c *decoder) asJSON(ctx context.Context, r *kgo.Record, p records.Part) ([]byte, error) {
-	found, err := c.codec.Decode(ctx, r, p)
-	if err != nil || found.JSON == nil {
-		return p.Of(r), err
-	}
-	return found.JSON, nil
+	return where.DecodeParts(ctx, c.codec, r, key, value)
 }

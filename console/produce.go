@@ -21,6 +21,7 @@ import (
 
 	"weir/client"
 	"weir/internal/partitioner"
+	"weir/internal/serializer"
 	"weir/registry/records"
 )
 
@@ -35,6 +36,9 @@ type producePage struct {
 	Escaped  bool // see typedHeaders
 	Registry bool // a subject can be chosen
 }
+
+// Serializers returns the formats of Kafka's built-in serializers.
+func (producePage) Serializers() []serializer.Format { return serializer.Formats }
 
 // partField is the key or the value in the form.
 type partField struct {
@@ -102,7 +106,7 @@ func (c *recordReader) findOriginal(r *http.Request) (*kgo.Record, error) {
 }
 
 // typedRecord returns what a user would have to type for a record. Data with a schema becomes JSON.
-// Other bytes that are not text become hexadecimal numbers.
+// Other bytes that are not text become a number if they have its size, or else hexadecimal.
 func (c *decoder) typedRecord(ctx context.Context, r *kgo.Record) url.Values {
 	v := url.Values{}
 	for _, p := range keyAndValue {
@@ -110,6 +114,13 @@ func (c *decoder) typedRecord(ctx context.Context, r *kgo.Record) url.Values {
 		if found, err := c.codec.Decode(ctx, r, p); err == nil && found.JSON != nil && utf8.Valid(found.JSON) {
 			v.Set(name, typedJSON(found.JSON))
 			v.Set(name+"-is", typedAsJSON)
+		} else if format := serializer.Guess(data); format != "" && p.IDHeader(r) == nil {
+			if isLikelyDouble(data) {
+				format = serializer.Double
+			}
+			text, _ := format.Append(nil, data)
+			v.Set(name, string(text))
+			v.Set(name+"-is", string(format))
 		} else if fitsField(data, name == "value") {
 			v.Set(name, string(data))
 			if isJSON(data) {
@@ -150,6 +161,13 @@ func typedText(typed url.Values, field string) string {
 // typedBytes returns a field without a schema as bytes.
 func typedBytes(typed url.Values, field string) ([]byte, error) {
 	text := typedText(typed, field)
+	if format := serializer.Format(typed.Get(field + "-is")); format.IsValid() {
+		data, err := format.Encode(text)
+		if err != nil {
+			return nil, invalid("The %s %s.", field, safeText(err.Error()))
+		}
+		return data, nil
+	}
 	switch typed.Get(field + "-is") {
 	case "hex":
 		data, err := hex.DecodeString(strings.Join(strings.Fields(text), ""))

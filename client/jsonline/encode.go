@@ -24,9 +24,9 @@ type Choice struct {
 // the consumers of the topic.
 var ErrNoEncoder = errors.New("it has to be encoded with its schema")
 
-// EncodeText encodes the JSON that a part of r has, if EncodeAll is set.
+// EncodeText encodes the JSON that a part of r has, if EncodeAll is set or the part has a format.
 func (p *Parser) EncodeText(ctx context.Context, r *kgo.Record, part records.Part) error {
-	if !p.EncodeAll {
+	if !p.EncodeAll && p.Codec.Formats[part] == "" {
 		return nil
 	}
 	return p.encode(ctx, r, part, recordjson.Data{JSON: part.Of(r)}, "")
@@ -48,6 +48,11 @@ func (p *Parser) MayTakeArray(ctx context.Context, topic string) bool {
 }
 
 func (p *Parser) encode(ctx context.Context, r *kgo.Record, part records.Part, d recordjson.Data, form string) error {
+	if format := p.Codec.Formats[part]; format != "" && d.JSON != nil {
+		err := d.Serialize(part.String(), format)
+		part.Set(r, d.Bytes)
+		return err
+	}
 	// As in fixtures, a line's form also applies to a key that is an object.
 	if d.JSON == nil || !d.Encode && !p.EncodeAll && (form == "" || d.JSON[0] != '{') {
 		return nil

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"weir/internal/recordjson"
+	"weir/internal/serializer"
 	"weir/registry/records"
 )
 
@@ -32,6 +33,8 @@ type message struct {
 	ValueMessage    string            `json:"valueMessage,omitempty"`
 	KeySchemaIn     records.Location  `json:"keySchemaIn,omitempty"`
 	ValueSchemaIn   records.Location  `json:"valueSchemaIn,omitempty"`
+	KeyFormat       serializer.Format `json:"keyFormat,omitempty"`
+	ValueFormat     serializer.Format `json:"valueFormat,omitempty"`
 	Form            string            `json:"form,omitempty"`
 	Headers         map[string]string `json:"headers,omitempty"`
 	// HeaderList is set if Headers would lose something: the order, a repeated name, a header
@@ -96,9 +99,10 @@ func AppendDownload(out []byte, r *kgo.Record, decoded []byte) ([]byte, error) {
 // standard one.
 func AppendDecoded(out []byte, r *kgo.Record, key, value records.Decoded, readable bool) ([]byte, error) {
 	m := message{KeySchema: key.ID, KeySchemaGUID: key.GUID, KeyMessage: key.Message, KeySchemaIn: key.In,
-		ValueSchema: value.ID, ValueSchemaGUID: value.GUID, ValueMessage: value.Message, ValueSchemaIn: value.In}
+		ValueSchema: value.ID, ValueSchemaGUID: value.GUID, ValueMessage: value.Message, ValueSchemaIn: value.In,
+		KeyFormat: key.Serializer, ValueFormat: value.Serializer}
 	switch {
-	case key.JSON == nil && value.JSON == nil:
+	case (key.JSON == nil || key.Serializer != "") && (value.JSON == nil || value.Serializer != ""):
 	case readable:
 		m.Form = recordjson.Readable
 	default:

@@ -14,8 +14,8 @@ type condition struct {
 	isNumber bool
 	number   number
 
-	isInstant bool
-	instant   time.Time
+	timeKind timeKind
+	instant  time.Time
 }
 
 // scalar is the type of a field that can be compared.
@@ -27,28 +27,37 @@ const (
 	aKeyword // true, false or null
 )
 
-func (c *condition) isMetBy(text string, kind scalar) bool {
+// isMetBy also reports whether the field's type allows the comparison. A null does.
+func (c *condition) isMetBy(text string, kind scalar) (met, isComparable bool) {
 	switch c.operator {
 	case "~":
-		return ContainsString(text, c.value)
+		return ContainsString(text, c.value), true
 	case "=":
-		return c.equals(text, kind)
+		met = c.equals(text, kind)
+		return met, met || kind != aNumber || c.isNumber || c.isQuoted || c.value == "null" || c.canOrder(text, kind)
 	case "!=":
-		return !c.equals(text, kind)
+		return !c.equals(text, kind), true
 	}
 	switch order, ok := c.order(text, kind); {
 	case !ok:
-		return false
+		return false, kind == aKeyword && text == "null"
 	case order == 0:
-		return strings.HasSuffix(c.operator, "=")
+		return strings.HasSuffix(c.operator, "="), true
 	default:
-		return order < 0 == (c.operator[0] == '<')
+		// As a string, "yesterday" follows every date.
+		isWord := hasDate(text) && c.value != "" && c.value[0] > '9'
+		return order < 0 == (c.operator[0] == '<'), !isWord
 	}
+}
+
+func (c *condition) canOrder(text string, kind scalar) bool {
+	_, ok := c.order(text, kind)
+	return ok
 }
 
 // equals takes the string "12.50" for the number 12.5, but identifiers such as "007" and "1e3" for text.
 func (c *condition) equals(text string, kind scalar) bool {
-	if order, ok := c.orderInTime(text); ok && !c.isQuoted {
+	if order, ok := c.orderInTime(text); ok && (!c.isQuoted || kind == aNumber) {
 		return order == 0
 	}
 	if text == c.value || !c.isNumber {
@@ -68,7 +77,10 @@ func (c *condition) order(text string, kind scalar) (order int, ok bool) {
 		if n, ok := parseNumber(text); ok {
 			return n.compare(&c.number), true
 		}
-		if digits, _ := cutDigits(text); digits == "" && !c.isQuoted {
+		// Only a year or an hour is the beginning of a time.
+		digits, rest := cutDigits(text)
+		isTime := hasDate(text) || len(digits) == 2 && len(rest) >= len(":30:00") && rest[0] == ':' && rest[3] == ':'
+		if !c.isQuoted && (digits == "" || isTime && len(c.value) > len(digits)) {
 			return 0, false
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"strings"
 	"sync/atomic"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 )
@@ -13,6 +14,8 @@ import (
 type Record struct {
 	Key, Value []byte
 	Headers    []kgo.RecordHeader
+
+	standard [2]func() []byte // by records.Part: the standard form of data with a schema, or nil
 }
 
 // Filter selects records, and remembers which of its paths they had. It is safe for concurrent use.
@@ -21,6 +24,8 @@ type Filter struct {
 	anyOf   [][]condition // a record must meet all conditions of at least one list
 	paths   []*Path
 	scanned atomic.Bool
+
+	unparsed, uncompared atomic.Int64 // records that have not matched, and might have
 }
 
 // add appends a condition to the last list.
@@ -34,10 +39,23 @@ func (f *Filter) add(c condition) {
 		c.value = strings.ToLower(c.value)
 	} else {
 		c.number, c.isNumber = parseNumber(c.value)
-		c.instant, c.isInstant = parseInstant(c.value)
+		c.readTime(time.Now())
 	}
 	last := len(f.anyOf) - 1
 	f.anyOf[last] = append(f.anyOf[last], c)
+}
+
+// SetNow replaces the time and the zone in which values such as 10m and 14:30 are read. The default is
+// this machine's. It must precede Match.
+func (f *Filter) SetNow(now time.Time) {
+	if f == nil {
+		return
+	}
+	for _, all := range f.anyOf {
+		for i := range all {
+			all[i].readTime(now)
+		}
+	}
 }
 
 // Match reports whether a record meets the conditions.
@@ -55,17 +73,65 @@ func (f *Filter) MatchWithout(r Record, paths []*Path) bool {
 			(&walker{path: p}).record(&r)
 		}
 	}
-	return slices.ContainsFunc(f.anyOf, func(all []condition) bool {
-		usesValue := false
+	mayBeInvalid, uncompared := false, false
+	if slices.ContainsFunc(f.anyOf, func(all []condition) bool {
+		needsJSON := false
 		for i := range all {
 			c := &all[i]
-			if slices.Contains(paths, c.path) || !(&walker{path: c.path, condition: c}).record(&r) {
+			if slices.Contains(paths, c.path) {
 				return false
 			}
-			usesValue = usesValue || c.path.root == inValue
+			w := walker{path: c.path, condition: c}
+			met := w.record(&r)
+			isField := c.path.root == inValue && !w.isWhole
+			if !met {
+				mayBeInvalid, uncompared = mayBeInvalid || isField && !w.reached, uncompared || w.uncompared
+				return false
+			}
+			needsJSON = needsJSON || isField
 		}
-		return !usesValue || beginsWithJSON(r.Value)
-	})
+		mayBeInvalid = mayBeInvalid || needsJSON
+		return !needsJSON || beginsWithJSON(r.Value)
+	}) {
+		return true
+	}
+	if mayBeInvalid && len(r.Value) > 0 && !hasJSONSyntax(r.Value) {
+		f.unparsed.Add(1)
+	} else if uncompared {
+		f.uncompared.Add(1)
+	}
+	return false
+}
+
+// hasJSONSyntax is beginsWithJSON, except that it rejects a line of text that begins with a number.
+func hasJSONSyntax(data []byte) bool {
+	text := trimJSON(data)
+	if _, rest := text.cutValue(); !text.isObject() && !text.isList() && strings.TrimSpace(string(rest)) != "" {
+		return false
+	}
+	return beginsWithJSON(data)
+}
+
+// Omissions returns a sentence with the number of records that have not matched because they could not
+// be parsed or compared, or "". Each call of Match counts as a record. Hints has the reasons.
+func (f *Filter) Omissions() string {
+	if f == nil {
+		return ""
+	}
+	var parts []string
+	add := func(n int64, what string) {
+		if n == 1 {
+			parts = append(parts, "1 record that could not be "+what)
+		} else if n > 1 {
+			parts = append(parts, strconv.FormatInt(n, 10)+" records that could not be "+what)
+		}
+	}
+	add(f.unparsed.Load(), "parsed")
+	add(f.uncompared.Load(), "compared")
+	if parts == nil {
+		return ""
+	}
+	return "The filter omitted " + strings.Join(parts, ", and ") + "."
 }
 
 // set writes only once, so that concurrent scans do not contend for the flag.
@@ -120,7 +186,8 @@ func (f *Filter) uses(r root) bool {
 	return slices.ContainsFunc(f.Paths(), func(p *Path) bool { return p.root == r })
 }
 
-// Hints describes the paths that the records so far did not have, or had in another case.
+// Hints describes the paths that the records so far did not have, or had in another case, and what
+// could not be parsed or compared.
 func (f *Filter) Hints() []string {
 	if f == nil || !f.scanned.Load() {
 		return nil
@@ -135,6 +202,15 @@ func (f *Filter) Hints() []string {
 		if !p.seen.Load() {
 			hints = append(hints, "No scanned record has “"+p.text+"”."+p.advice)
 		}
+		if hint := p.mismatch.Load(); hint != nil && f.uncompared.Load() > 0 {
+			hints = append(hints, *hint)
+		}
+		if hint := p.zone.Load(); hint != nil {
+			hints = append(hints, *hint)
+		}
+	}
+	if f.unparsed.Load() > 0 {
+		hints = append(hints, "Some values are not JSON, so they have no fields. To search their text, use “@value ~ text”.")
 	}
 	return hints
 }
@@ -150,7 +226,8 @@ func (f *Filter) String() string {
 		var parts []string
 		for _, c := range all {
 			value := c.value
-			if !c.isNumber && !c.isInstant || c.isQuoted {
+			isInstant := c.timeKind == withOffset && value[dateLength] == 'T'
+			if !c.isNumber && !isInstant || c.isQuoted {
 				value = strconv.Quote(value)
 			}
 			parts = append(parts, c.path.String()+" "+c.operator+" "+value)

@@ -128,7 +128,7 @@ func FuzzFilter(f *testing.F) {
 		if err != nil {
 			return
 		}
-		r := Record{data, data, []kgo.RecordHeader{{Key: "type", Value: data}}}
+		r := Record{Key: data, Value: data, Headers: []kgo.RecordHeader{{Key: "type", Value: data}}}
 		if again := mustParse(t, filter.String()); again.String() != filter.String() || again.Match(r) != filter.Match(r) {
 			t.Errorf("%s differs from %s", again, text)
 		}

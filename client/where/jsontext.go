@@ -74,12 +74,19 @@ func (t jsonText) skipBrackets() int {
 // trimJSON returns data without leading white space.
 func trimJSON(data []byte) jsonText { return jsonText(strings.TrimLeft(asString(data), " \t\r\n")) }
 
-// beginsWithJSON reports whether the first value of data, which can have several, is valid.
+// beginsWithJSON reports whether the first value of data, which can have several, is valid. It accepts
+// NaN and Infinity, which Python's json module writes.
 func beginsWithJSON(data []byte) bool {
 	data = bytes.TrimLeft(data, " \t\r\n")
 	first, _ := jsonText(asString(data)).cutValue()
-	return json.Valid(data[:len(first)])
+	data = data[:len(first)]
+	return json.Valid(data) ||
+		(bytes.Contains(data, []byte("NaN")) || bytes.Contains(data, []byte("Infinity"))) &&
+			json.Valid([]byte(nonFinite.Replace(string(first))))
 }
+
+// nonFinite changes nothing that matters to the syntax within a string.
+var nonFinite = strings.NewReplacer("NaN", " 0 ", "-Infinity", " 0 ", "Infinity", " 0 ")
 
 // unwrap returns the value of an object {"@type": ..., "value": ...}, and "" for other objects. The
 // readable form has this wrapper around ambiguous Avro union values and in Protobuf's Any.

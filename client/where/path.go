@@ -2,10 +2,12 @@ package where
 
 import (
 	"errors"
+	"fmt"
 	"slices"
 	"strconv"
 	"strings"
 	"sync/atomic"
+	"time"
 
 	"weir/internal/fieldpath"
 )
@@ -27,10 +29,14 @@ type Path struct {
 	// literal is the text split at dots, if that differs from steps. It applies to records in which
 	// steps find nothing, because names such as "size[cm]" and "/health" need no escapes.
 	literal []fieldpath.Step
+	// isWhole says that the first step is @value. Unless the value has such a field, it is the value itself.
+	isWhole bool
 	advice  string // follows the hint that no record has the path
 
 	seen      atomic.Bool
 	spellings []atomic.Pointer[string] // hints, by the step whose name a record has in another case
+	mismatch  atomic.Pointer[string]   // a hint about the first field that could not be compared
+	zone      atomic.Pointer[string]   // see noteZone
 }
 
 // ParsePath parses the left side of a condition, such as items[0].sku, @key or @headers.type.
@@ -63,6 +69,12 @@ func ParsePath(text string) (*Path, error) {
 			p.root = inKey
 		case "@headers":
 			p.root = inHeaders
+		case "@value":
+			p.isWhole = true
+		case "value":
+			if rest == "" {
+				p.advice = " For the whole value, use “@value”."
+			}
 		case "key":
 			p.advice = " For the record's key, use “@key" + rest + "”."
 		case "headers", "header", "@header":
@@ -102,12 +114,28 @@ func (p *Path) String() string {
 
 // Values returns the fields that the path selects: strings as their text, other values as JSON.
 func (p *Path) Values(r Record) []string {
-	if p.root == inValue && !beginsWithJSON(r.Value) {
+	if p.root == inValue && !p.isWhole && !beginsWithJSON(r.Value) {
 		return nil
 	}
 	w := walker{path: p, collects: true}
 	w.record(&r)
 	return w.values
+}
+
+// noteMismatch remembers a field that a condition cannot be compared with.
+func (p *Path) noteMismatch(c *condition, field string) {
+	if p.mismatch.Load() == nil {
+		p.mismatch.Store(new(fmt.Sprintf("“%s” has values such as %.40q, which cannot be compared with “%s”.",
+			p.text, strings.Clone(field), c.value)))
+	}
+}
+
+// noteZone remembers a field for which the condition has another result as a string than in the user's zone.
+func (p *Path) noteZone(c *condition, field string) {
+	if p.zone.Load() == nil {
+		p.zone.Store(new(fmt.Sprintf("“%s” is compared in the time zone of values such as “%s”. For your time zone, write %s.",
+			p.text, strings.Clone(field), c.instant.Format(time.RFC3339Nano))))
+	}
 }
 
 // noteSpelling remembers a record's name for the first n of the remaining steps.

@@ -7,6 +7,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"weir/internal/fieldpath"
+	"weir/internal/serializer"
+	"weir/registry/records"
 )
 
 // maxDepth limits the nesting that a path passes without a step of its own. The innermost value is
@@ -19,17 +21,20 @@ type walker struct {
 	condition *condition // nil to visit all fields
 	collects  bool
 
-	values  []string // if collects is set
-	reached bool     // the record has the path
-	isWild  bool     // below a wildcard, where most values are expected to lack the field
-	length  int      // of the whole path, if it starts in the value
-	scratch scratch
+	values     []string // if collects is set
+	reached    bool     // the record has the path
+	uncompared bool     // a field has a type that the condition cannot be compared with
+	isWhole    bool     // the path has selected the value itself, which need not be JSON
+	isWild     bool     // below a wildcard, where most values are expected to lack the field
+	length     int      // of the whole path, if it starts in the value
+	scratch    scratch
 }
 
 func (w *walker) record(r *Record) (met bool) {
 	switch p := w.path; p.root {
 	case inKey:
 		met = w.bytes(r.Key, p.steps)
+		met = w.standard(r.standard[records.Key], met)
 	case inHeaders:
 		met = w.headers(r.Headers, p.steps)
 	default:
@@ -41,11 +46,28 @@ func (w *walker) record(r *Record) (met bool) {
 				met = literally
 			}
 		}
+		if w.isWhole = p.isWhole && !w.reached; w.isWhole {
+			met = w.bytes(r.Value, p.steps[1:])
+		} else {
+			met = w.standard(r.standard[records.Value], met)
+		}
 	}
 	if w.reached {
 		set(&w.path.seen)
 	}
 	w.scratch.release()
+	return met
+}
+
+// standard looks for a path that the readable form lacks in the standard form, which has the names of
+// union branches and Protobuf's json_name. met is the result so far.
+func (w *walker) standard(form func() []byte, met bool) bool {
+	if w.reached || form == nil {
+		return met
+	}
+	if other := w.value(trimJSON(form()), w.path.steps, 0); w.reached {
+		return other
+	}
 	return met
 }
 
@@ -63,13 +85,41 @@ func (w *walker) reach(text string) {
 
 func (w *walker) scalar(text string, kind scalar) bool {
 	w.reach(text)
-	return w.condition != nil && w.condition.isMetBy(text, kind)
+	if w.condition == nil {
+		return false
+	}
+	met, isComparable := w.condition.isMetBy(text, kind)
+	if !isComparable {
+		w.uncompared = true
+		w.path.noteMismatch(w.condition, text)
+	}
+	return met
 }
 
-// bytes walks a key or a header's value, which need not be JSON.
+// formatOf returns the serializer that a path such as @key.double ends with, or "".
+func formatOf(steps []fieldpath.Step) serializer.Format {
+	if len(steps) != 1 || !serializer.Format(steps[0].Name).IsValid() {
+		return ""
+	}
+	return serializer.Format(steps[0].Name)
+}
+
+// deserialized compares data of one of Kafka's serializers.
+func (w *walker) deserialized(data []byte, f serializer.Format) bool {
+	text, ok, kind := w.scratch.get(), false, aNumber
+	if f == serializer.UUID {
+		kind = aString
+	}
+	*text, ok = f.Append(*text, data)
+	return ok && w.scalar(asString(*text), kind)
+}
+
+// bytes walks a key, a header's value or a whole value, which need not be JSON.
 func (w *walker) bytes(data []byte, steps []fieldpath.Step) bool {
 	text := trimJSON(data)
 	switch {
+	case formatOf(steps) != "" && !((text.isObject() || text.isList()) && beginsWithJSON(data)):
+		return w.deserialized(data, formatOf(steps))
 	case len(steps) > 0:
 		return w.value(text, steps, 0) && beginsWithJSON(data)
 	case data == nil:
@@ -78,10 +128,8 @@ func (w *walker) bytes(data []byte, steps []fieldpath.Step) bool {
 		text.isObject() && text.unwrap() != "":
 		return w.value(text, nil, 0)
 	}
-	if n, ok := Integer(data); ok {
-		digits := w.scratch.get()
-		*digits = strconv.AppendInt(*digits, n, 10)
-		return w.scalar(asString(*digits), aNumber)
+	if f := serializer.Guess(data); f != "" {
+		return w.deserialized(data, f)
 	}
 	return w.scalar(asString(data), aString)
 }
@@ -97,7 +145,7 @@ func (w *walker) headers(all []kgo.RecordHeader, steps []fieldpath.Step) bool {
 	}
 	isAny := steps[0].Kind == fieldpath.AnyName || steps[0].Kind == fieldpath.AnyMember
 	if isAny {
-		best = nameMatch{1, true}
+		best = nameMatch{steps: 1, isExact: true}
 	} else if best.steps == 0 {
 		return w.missing()
 	}
@@ -106,7 +154,7 @@ func (w *walker) headers(all []kgo.RecordHeader, steps []fieldpath.Step) bool {
 		if !isAny && matchName(h.Key, steps) != best {
 			continue
 		}
-		if !best.isExact {
+		if !best.isExact && !best.isJSONName {
 			w.path.noteSpelling(steps, best.steps, h.Key)
 		}
 		if met := w.bytes(h.Value, steps[best.steps:]); met != needsAll {
@@ -227,7 +275,7 @@ func (w *walker) find(object jsonText, steps []fieldpath.Step) (field jsonText, 
 			best, bestName, field = m, name, value
 		}
 	}
-	if best.steps > 0 && !best.isExact {
+	if best.steps > 0 && !best.isExact && !best.isJSONName {
 		w.path.noteSpelling(steps, best.steps, bestName.plain(&w.scratch))
 	}
 	return field, best.steps
@@ -235,8 +283,9 @@ func (w *walker) find(object jsonText, steps []fieldpath.Step) (field jsonText, 
 
 // nameMatch says how well a name, which can contain dots, matches the start of a path.
 type nameMatch struct {
-	steps   int  // 0 if it does not match
-	isExact bool // the case is the same
+	steps      int  // 0 if it does not match
+	isExact    bool // the case is the same
+	isJSONName bool // the path has the name in lowerCamelCase
 }
 
 func (m nameMatch) isAtLeast(other nameMatch) bool {
@@ -252,9 +301,34 @@ func matchName(name string, steps []fieldpath.Step) nameMatch {
 			break
 		}
 		if isExact = isExact && name[:n] == wanted; len(name) == n {
-			return nameMatch{i + 1, isExact}
+			return nameMatch{steps: i + 1, isExact: isExact}
 		}
 		name = name[n+1:]
 	}
+	if len(steps) > 0 && isJSONName(steps[0].Name, name) {
+		return nameMatch{steps: 1, isJSONName: true}
+	}
 	return nameMatch{}
+}
+
+// isJSONName reports whether Protobuf's JSON mapping prints a field's name as typed. That mapping omits
+// fields with default values, so the standard form alone would not find a 0.
+func isJSONName(typed, name string) bool {
+	if len(typed) >= len(name) {
+		return false
+	}
+	for i := range len(name) {
+		c := name[i]
+		if c == '_' {
+			continue
+		}
+		if i > 0 && name[i-1] == '_' && 'a' <= c && c <= 'z' {
+			c -= 'a' - 'A'
+		}
+		if typed == "" || typed[0] != c {
+			return false
+		}
+		typed = typed[1:]
+	}
+	return typed == ""
 }

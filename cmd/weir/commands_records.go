@@ -12,6 +12,7 @@ import (
 
 	"weir/cmd/weir/commands"
 	"weir/internal/partitioner"
+	"weir/internal/serializer"
 	"weir/registry/records"
 )
 
@@ -35,7 +36,7 @@ use librdkafka's or sarama's partitioner.
 If the topic does not exist, the broker creates it, unless auto.create.topics.enable is false.`,
 		Example: `  weir produce orders < orders.txt
   echo '{"amount": 12.50}' | weir produce payments --readable --key anna --header source=shell
-  weir produce users --key anna --tombstone
+  weir produce users --key 42 --key-format long --tombstone
   weir produce images --key logo --value-file logo.png
   weir consume orders --json | weir produce copy --json`,
 		Args: func(c *cobra.Command, args []string) error {
@@ -96,6 +97,7 @@ If the topic does not exist, the broker creates it, unless auto.create.topics.en
 		c.Flags().Var(filled{&what.Parts[part].Subject}, prefix+"subject",
 			fmt.Sprintf("encode %ss with the latest schema of this `subject`", records.Part(part)))
 		c.MarkFlagsMutuallyExclusive(prefix+"subject", prefix+"schema-file")
+		c.MarkFlagsMutuallyExclusive(prefix+"subject", records.Part(part).String()+"-format")
 	}
 	c.MarkFlagsMutuallyExclusive("schema-id-in", "schema-file")
 	c.MarkFlagsMutuallyExclusive("key", "keys")
@@ -210,6 +212,23 @@ func (f filled) String() string { return *f.text }
 // Type implements pflag.Value.
 func (filled) Type() string { return "string" }
 
+// formatFlag is a flag for one of Kafka's built-in serializers.
+type formatFlag struct{ value *serializer.Format }
+
+// Set implements pflag.Value.
+func (f formatFlag) Set(text string) error {
+	if *f.value = serializer.Format(strings.ToLower(text)); !f.value.IsValid() {
+		return errors.New("must be " + serializer.Names)
+	}
+	return nil
+}
+
+// String implements pflag.Value.
+func (f formatFlag) String() string { return string(*f.value) }
+
+// Type implements pflag.Value.
+func (formatFlag) Type() string { return "string" }
+
 // addFilter adds --where, and the flags for the schemas that it needs.
 func (f *shortFlags) addFilter(c *cobra.Command, filter *commands.Filter) {
 	c.Flags().Var(filled{&filter.Where}, "where", whereUsage)
@@ -217,12 +236,15 @@ func (f *shortFlags) addFilter(c *cobra.Command, filter *commands.Filter) {
 	f.addSchemaFiles(c, &filter.Schemas)
 }
 
-// addSchemaFiles adds the flags for local schemas and message types.
+// addSchemaFiles adds the flags for local schemas, message types and built-in serializers.
 func (f *shortFlags) addSchemaFiles(c *cobra.Command, s *commands.Schemas) {
 	for part, prefix := range commands.FlagPrefixes {
 		name := records.Part(part).String()
 		c.Flags().Var(filled{&s.Parts[part].File}, prefix+"schema-file", "the .proto or .avsc `file` of "+name+"s without a schema id")
 		c.Flags().Var(filled{&s.Parts[part].Message}, prefix+"message", "the Protobuf message `type` of "+name+"s that specify none")
+		c.Flags().Var(formatFlag{&s.Formats[part]}, name+"-format", name+"s have this built-in `serializer` of Kafka: "+serializer.Names)
+		_ = c.RegisterFlagCompletionFunc(name+"-format", completeNames(serializer.Formats))
+		c.MarkFlagsMutuallyExclusive(name+"-format", prefix+"schema-file")
 	}
 	c.Flags().StringArrayVar(&s.ImportDirs, "import-dir", nil, "also find a schema file's imports in this `directory`; can be repeated")
 }

@@ -8,6 +8,8 @@ import (
 	"fmt"
 	"math"
 	"time"
+
+	"weir/internal/serializer"
 )
 
 // line is a record as JSON, with the fields of all formats.
@@ -20,19 +22,21 @@ type line struct {
 	Offset    *int64          `json:"offset"`
 
 	// Fields of weir consume --json.
-	Time            json.RawMessage `json:"time"`
-	KeyBase64       *string         `json:"keyBase64"`
-	ValueBase64     *string         `json:"valueBase64"`
-	HeaderList      []ListedHeader  `json:"headerList"`
-	KeySchema       int32           `json:"keySchema"` // the id of the schema of a decoded key
-	ValueSchema     int32           `json:"valueSchema"`
-	KeySchemaGUID   string          `json:"keySchemaGuid"`
-	ValueSchemaGUID string          `json:"valueSchemaGuid"`
-	KeyMessage      string          `json:"keyMessage"`
-	ValueMessage    string          `json:"valueMessage"`
-	KeySchemaIn     string          `json:"keySchemaIn"`
-	ValueSchemaIn   string          `json:"valueSchemaIn"`
-	Form            string          `json:"form"`
+	Time            json.RawMessage   `json:"time"`
+	KeyBase64       *string           `json:"keyBase64"`
+	ValueBase64     *string           `json:"valueBase64"`
+	HeaderList      []ListedHeader    `json:"headerList"`
+	KeySchema       int32             `json:"keySchema"` // the id of the schema of a decoded key
+	ValueSchema     int32             `json:"valueSchema"`
+	KeySchemaGUID   string            `json:"keySchemaGuid"`
+	ValueSchemaGUID string            `json:"valueSchemaGuid"`
+	KeyMessage      string            `json:"keyMessage"`
+	ValueMessage    string            `json:"valueMessage"`
+	KeySchemaIn     string            `json:"keySchemaIn"`
+	ValueSchemaIn   string            `json:"valueSchemaIn"`
+	KeyFormat       serializer.Format `json:"keyFormat"`
+	ValueFormat     serializer.Format `json:"valueFormat"`
+	Form            string            `json:"form"`
 
 	// Decoded is a readable copy of the value in the console's downloads.
 	Decoded    json.RawMessage `json:"decoded"`

@@ -13,6 +13,8 @@ import (
 	"strings"
 	"unicode/utf16"
 	"unicode/utf8"
+
+	"weir/internal/serializer"
 )
 
 // Record is a parsed record. It shares no memory with its text.
@@ -38,8 +40,9 @@ type Record struct {
 
 // Data is a key or a value.
 type Data struct {
-	Bytes []byte          // nil for null
-	JSON  json.RawMessage // as it was written; nil for null and for Base64
+	Bytes  []byte            // nil for null
+	JSON   json.RawMessage   // as it was written; nil for null, for Base64, and with a Format
+	Format serializer.Format // that has converted the JSON to Bytes, or ""
 	// Encode says that JSON has to be encoded with Schema, and that Bytes must not be written.
 	Encode bool
 	Schema Schema

@@ -1,8 +1,11 @@
 package recordjson
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
+
+	"weir/internal/serializer"
 )
 
 // The forms of JSON that is encoded with a schema.
@@ -25,6 +28,9 @@ func (l *line) addSchemas(r *Record) error {
 	if r.Form = l.Form; !slices.Contains([]string{"", Readable, Standard}, l.Form) {
 		return fmt.Errorf("form: want %s or %s, not %q", Readable, Standard, l.Form)
 	}
+	if err := cmp.Or(r.Key.Serialize("key", l.KeyFormat), r.Value.Serialize("value", l.ValueFormat)); err != nil {
+		return err
+	}
 	if err := r.Key.setSchema("key", Schema{l.KeySchema, l.KeySchemaGUID, l.KeyMessage, l.KeySchemaIn}); err != nil {
 		return err
 	}
@@ -40,8 +46,25 @@ func (l *line) addSchemas(r *Record) error {
 	return err
 }
 
+// Serialize converts JSON with one of Kafka's built-in serializers. Null and Base64 stay as they are.
+func (d *Data) Serialize(field string, f serializer.Format) (err error) {
+	switch {
+	case f != "" && !f.IsValid():
+		return fmt.Errorf("%sFormat: want %s, not %q", field, serializer.Names, f)
+	case f == "" || d.JSON == nil:
+		return nil
+	}
+	if d.Bytes, err = f.Encode(string(d.JSON)); err != nil {
+		return fmt.Errorf("the %s %w", field, err)
+	}
+	d.JSON, d.Format = nil, f
+	return nil
+}
+
 func (d *Data) setSchema(field string, s Schema) error {
 	switch {
+	case d.Format != "" && s != Schema{}:
+		return fmt.Errorf("want either %sFormat or a schema of the %s", field, field)
 	case s.ID < 0:
 		return fmt.Errorf("%sSchema: want a schema id, not %d", field, s.ID)
 	case s.ID != 0 && s.GUID != "":

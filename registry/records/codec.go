@@ -10,15 +10,17 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"weir/internal/serializer"
 	"weir/registry/readable"
 	"weir/registry/schema"
 )
 
 // Codec converts keys and values. The zero Codec has no schemas. It is safe for concurrent use.
 type Codec struct {
-	Registry *Registry        // can be nil
-	Files    map[string]*File // for data without an id, by Part.Subject
-	AnySize  bool             // lifts the limit of maxData, which protects a server's memory
+	Registry *Registry            // can be nil
+	Files    map[string]*File     // for data without an id, by Part.Subject
+	Formats  [2]serializer.Format // by Part: the built-in serializer of all data, or ""
+	AnySize  bool                 // lifts the limit of maxData, which protects a server's memory
 }
 
 // maxData limits the data to decode, in bytes. As JSON, the data can take much more memory.
@@ -51,6 +53,8 @@ type Decoded struct {
 	Format string // Avro, Protobuf or JSON Schema
 	Type   string // the name of the record or the message, or ""
 	JSON   []byte // nil if the data has no schema
+
+	Serializer serializer.Format // if set, JSON is the only other field
 }
 
 // parsed is a schema with its format.
@@ -86,9 +90,9 @@ func (c Codec) file(topic string, p Part) *File {
 	return c.Files[string(append(append(append(subject[:0], topic...), '-'), p.String()...))]
 }
 
-// Has reports whether a part has a schema id or a schema file.
+// Has reports whether a part has a schema id, a schema file or a format.
 func (c Codec) Has(r *kgo.Record, p Part) bool {
-	return findFrame(r, p).in != "" || p.Of(r) != nil && c.file(r.Topic, p) != nil
+	return findFrame(r, p).in != "" || p.Of(r) != nil && (c.Formats[p] != "" || c.file(r.Topic, p) != nil)
 }
 
 // Decode returns a part in the readable form, or the zero Decoded if it has no schema.
@@ -108,6 +112,10 @@ type showFunc func(*readable.Type, []byte) ([]byte, error)
 // decode tries the prefix last, because Avro without one can begin with a zero byte. It does try it,
 // because applications copy id headers to records that they serialize anew.
 func (c Codec) decode(ctx context.Context, r *kgo.Record, p Part, show showFunc) (d Decoded, payload []byte, err error) {
+	if c.Formats[p] != "" {
+		d, err = decodeBuiltIn(r, p, c.Formats[p])
+		return d, nil, err
+	}
 	data, f := p.Of(r), findFrame(r, p)
 	if f.in != InHeader && data != nil && c.file(r.Topic, p) != nil {
 		f = frame{in: InFile}
@@ -150,6 +158,9 @@ func (c Codec) decodeFrame(
 	}
 	if err == nil {
 		d.JSON, err = show(t, payload)
+	}
+	if err == nil && p == Key && f.in == InPrefix && len(r.Key) == 8 && s.in == "" && c.Registry.isForValues(ctx, f.id.Number) {
+		err = errForValues
 	}
 	if err != nil {
 		return Decoded{}, nil, &Mismatch{f.ref(), err}

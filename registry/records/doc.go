@@ -2,5 +2,5 @@
 // and the commands. It finds the schema, and leaves the payload to package readable.
 //
 // Start with Codec in codec.go. ref.go has where a record names its schema, registry.go the cache of
-// a registry's schemas, and file.go local schema files.
+// a registry's schemas, file.go local schema files, and builtin.go Kafka's built-in serializers.
 package records

@@ -36,15 +36,22 @@ type Registry struct {
 	// grants has the keys that this client may use, and its running lookups. Only the field in of a value
 	// counts: schemas is keyed by it, because users who see different contexts can resolve an id differently.
 	// Without ForUser, it is schemas itself.
-	grants *remote.Cache[schemaKey, parsed]
+	grants    *remote.Cache[schemaKey, parsed]
+	forValues *remote.Cache[int32, bool] // see isForValues
 }
+
+// These are parts of the errors of lookups.
+var (
+	errUnknownID   = errors.New("the schema registry has no schema")
+	errNotLookedUp = errors.New("was not looked up, because the schema registry lacks many others")
+)
 
 // New returns a client. It connects when the first schema is needed.
 func New(c remote.Config) *Registry {
 	c.Setting = "schema.registry.basic.auth.user.info"
 	schemas := remote.NewCache[schemaKey, parsed](httpmemory.Scale(maxCached))
 	return &Registry{Client: remote.New(c), schemas: schemas, grants: schemas,
-		failures: remote.NewCache[schemaKey, error](maxMissing)}
+		failures: remote.NewCache[schemaKey, error](maxMissing), forValues: remote.NewCache[int32, bool](maxGrants)}
 }
 
 // NewForCommand is like New, but prefers complete results to quick ones: lookups wait longer, and do not
@@ -59,7 +66,7 @@ func NewForCommand(c remote.Config) *Registry {
 // ForUser returns a client whose transport authenticates a user. It shares the memory of r's schemas,
 // but uses only those that the registry has recently returned to this user.
 func (r *Registry) ForUser(transport http.RoundTripper) *Registry {
-	return &Registry{Client: r.Client.ForUser(transport), schemas: r.schemas,
+	return &Registry{Client: r.Client.ForUser(transport), schemas: r.schemas, forValues: remote.NewCache[int32, bool](maxGrants),
 		grants: remote.NewCache[schemaKey, parsed](maxGrants), failures: remote.NewCache[schemaKey, error](maxMissing)}
 }
 
@@ -111,8 +118,7 @@ func (r *Registry) startLookup(ctx context.Context, key schemaKey) (parsed, *rem
 		return parsed{}, nil, err
 	}
 	if !r.forCommand && r.failures.Len() >= maxMissing {
-		return parsed{}, nil, fmt.Errorf("schema %s was not looked up, because the schema registry "+
-			"lacks many others", key.id)
+		return parsed{}, nil, fmt.Errorf("schema %s %w", key.id, errNotLookedUp)
 	}
 	// Other callers may wait for the schema, so the lookup continues if this caller gives up.
 	detached := context.WithoutCancel(ctx)
@@ -153,7 +159,7 @@ func (r *Registry) fetchSchema(ctx context.Context, key schemaKey) (s parsed, si
 	var imports []schema.Import
 	switch {
 	case remote.IsNotFound(err):
-		err = fmt.Errorf("the schema registry has no schema %s", key.id)
+		err = fmt.Errorf("%w %s", errUnknownID, key.id)
 	case err != nil:
 	case found.Text == "":
 		err = &remote.Unreachable{Text: "the schema registry returned an empty schema"}

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"weir/client"
+	"weir/internal/serializer"
 	"weir/internal/weburl"
 	"weir/registry/records"
 	"weir/registry/remote"
@@ -27,6 +28,8 @@ type Schemas struct {
 
 	Parts      [2]PartSchema // by records.Part
 	ImportDirs []string
+
+	Formats [2]serializer.Format // by records.Part; they apply without UseSchemas too
 }
 
 // PartSchema selects the schema of keys or of values.
@@ -45,7 +48,7 @@ var errNoRegistry = fmt.Errorf("%w: %s, or %s", records.ErrNoRegistry, nameRegis
 // newCodec returns a codec with the schemas that are configured, or else with the registry of the cluster.
 // UseSchemas requires some.
 func (s *Session) newCodec(ctx context.Context, topic string, from Schemas) (c records.Codec, err error) {
-	c = records.Codec{Files: map[string]*records.File{}, AnySize: true}
+	c = records.Codec{Files: map[string]*records.File{}, Formats: from.Formats, AnySize: true}
 	for part, choice := range from.Parts {
 		if choice.File == "" {
 			continue

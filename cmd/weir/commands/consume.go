@@ -13,6 +13,7 @@ import (
 
 	"weir/client"
 	"weir/client/jsonline"
+	"weir/internal/serializer"
 	"weir/registry/records"
 )
 
@@ -46,7 +47,7 @@ func Consume(ctx context.Context, o Options, s Streams, what Reading) error {
 	if r.matcher, err = c.newMatcher(ctx, what.Topic, Filter{what.Where, what.Schemas}); err != nil {
 		return err
 	}
-	r.decoder = decoder{ctx: ctx, codec: r.matcher.codec, readable: what.Readable, told: map[string]bool{},
+	r.decoder = decoder{ctx: ctx, codec: r.matcher.codec, schemas: what.UseSchemas, readable: what.Readable, told: map[string]bool{},
 		tell: func(problem string) {
 			r.clear()
 			fmt.Fprintf(s.Err, "%s: %s\n", c.Server, escapeHidden(problem)) // it can quote the data
@@ -69,6 +70,9 @@ func Consume(ctx context.Context, o Options, s Streams, what Reading) error {
 	}
 	r.clear()
 	r.warnHints()
+	if omitted := r.matcher.filter.Omissions(); omitted != "" {
+		r.warn("%s", omitted)
+	}
 	if r.enough {
 		r.held = nil
 	}
@@ -248,12 +252,12 @@ func (r *reader) warnHints() {
 // format adds a record to the text that write prints.
 func (r *reader) format(record *kgo.Record) (err error) {
 	var key, value records.Decoded
-	if r.what.UseSchemas {
+	if r.what.UseSchemas || r.what.Formats != [2]serializer.Format{} {
 		value = r.decoder.decode(record, records.Value)
 		if r.JSON || r.what.Keys {
 			key = r.decoder.decode(record, records.Key)
 		}
-	} else if r.toTerminal && !r.coded {
+	} else if r.toTerminal && !r.coded && !records.MayBeLong(record, records.Value) {
 		_, r.coded = records.Find(record, records.Value)
 	}
 	if r.JSON {

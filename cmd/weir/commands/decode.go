@@ -24,7 +24,7 @@ type matcher struct {
 }
 
 func (s *Session) newMatcher(ctx context.Context, topic string, f Filter) (m *matcher, err error) {
-	m = &matcher{}
+	m = &matcher{codec: records.Codec{Formats: f.Formats}}
 	if m.filter, err = where.Parse(f.Where); err != nil {
 		return nil, fmt.Errorf("--where: %w", err)
 	}
@@ -35,17 +35,8 @@ func (s *Session) newMatcher(ctx context.Context, topic string, f Filter) (m *ma
 }
 
 // decode returns a record as the filter sees it. After an error, it is unknown whether it matches.
-func (m *matcher) decode(ctx context.Context, r *kgo.Record) (w where.Record, err error) {
-	w = where.Record{Key: r.Key, Value: r.Value, Headers: r.Headers}
-	var d records.Decoded
-	if m.filter != nil && m.filter.UsesKey() {
-		d, err = m.codec.Decode(ctx, r, records.Key)
-		w.Key = textOf(d, r.Key)
-	}
-	if m.filter != nil && m.filter.UsesValue() && err == nil {
-		d, err = m.codec.Decode(ctx, r, records.Value)
-		w.Value = textOf(d, r.Value)
-	}
+func (m *matcher) decode(ctx context.Context, r *kgo.Record) (where.Record, error) {
+	w, err := m.filter.Decode(ctx, m.codec, r)
 	return w, adviseRegistry(err)
 }
 
@@ -72,6 +63,7 @@ func textOf(d records.Decoded, data []byte) []byte {
 type decoder struct {
 	ctx      context.Context
 	codec    records.Codec
+	schemas  bool // if false, only the codec's formats apply
 	readable bool
 	tell     func(problem string)
 	told     map[string]bool
@@ -84,12 +76,14 @@ const maxProblems = 20
 // decode returns a part as one line of JSON, or without JSON if it cannot.
 func (d *decoder) decode(r *kgo.Record, part records.Part) (decoded records.Decoded) {
 	var err error
-	if d.readable {
-		decoded, err = d.codec.Decode(d.ctx, r, part)
-	} else {
+	switch {
+	case !d.schemas && d.codec.Formats[part] == "":
+	case d.readable:
+		decoded, err = d.codec.DecodeOrGuess(d.ctx, r, part)
+	default:
 		decoded, err = d.codec.DecodeStandard(d.ctx, r, part)
 	}
-	if err != nil {
+	if err != nil && !d.codec.IsLong(r, part, err) {
 		d.raw++
 		d.report(r, adviseRegistry(err))
 	}

@@ -117,6 +117,7 @@ func ProduceLines(ctx context.Context, o Options, s Streams, what Writing) error
 func (p *producer) prepareSchemas(ctx context.Context) (err error) {
 	w := &p.what
 	if !w.UseSchemas {
+		p.parser.Codec.Formats = w.Formats
 		return nil
 	}
 	key, value := w.Parts[records.Key], w.Parts[records.Value]

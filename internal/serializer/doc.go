@@ -1,0 +1,3 @@
+// Package serializer converts between text and the bytes that Kafka's built-in serializers write, such
+// as LongSerializer.
+package serializer
