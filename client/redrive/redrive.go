@@ -232,6 +232,10 @@ func (r *run) prepare(ctx context.Context, dead *kgo.Record, from origin, match 
 	if isMasked(dead) {
 		return nil, errMasked
 	}
+	dead, err := from.writer.complete(dead)
+	if err != nil {
+		return nil, err
+	}
 	if from.writer != shareGroup && isEncrypted(dead) {
 		return nil, errEncrypted
 	}

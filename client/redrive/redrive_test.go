@@ -190,6 +190,24 @@ func TestHeaders(t *testing.T) {
 	b.has("orders", "0:", "1:spring a=1 a=\xff kafka_correlationId=7", "1:retried", "1:both kafka_dlt-original-topic=other")
 }
 
+func TestHeadersOfOtherFrameworks(t *testing.T) {
+	b := start(t)
+	unread := dead("", "dead-letter-topic=orders", "dead-letter-partition=1", "deserialization-failure-key-data=unread",
+		"deserialization-failure-value-data=unread", "deserialization-failure-data=unread")
+	b.write(dead("streams", "__streams.errors.exception=x", "__streams.errors.topic=orders", "__streams.errors.partition=1"),
+		dead("cloud", "x-original-url=/a", "x-original-topic=other", "x-original-topic=orders",
+			"x-original-partition=\x00\x00\x00\x01", "x-original-timestamp-type=CreateTime", "x-exception-fqcn=x"),
+		dead("smallrye", "dead-letter-reason=x", "dead-letter-topic=orders", "dead-letter-partition=1", "a=1",
+			"dead-letter-topic=other", "dead-letter-partition=0"),
+		dead("delayed", "delayed-retry-topic=orders_retry_1000", "delayed-retry-partition=0", "delayed-retry-topic=orders",
+			"delayed-retry-partition=1", "delayed-retry-count=1"),
+		unread,
+		dead("", "dead-letter-topic=orders", "deserialization-failure-data=old"),
+		dead("", "__streams.errors.topic=orders"))
+	b.run(Options{}, "map[orders:5] failed=2 <nil>", "5: SmallRye could not deserialize", "6: it has neither key nor value")
+	b.has("orders", "1:streams", "1:cloud x-original-url=/a", "1:smallrye a=1", "1:delayed", "1:unread")
+}
+
 func TestFilterAndDestination(t *testing.T) {
 	b := start(t)
 	b.create("other", 1)

@@ -75,7 +75,7 @@ func (r *run) destination(ctx context.Context, name string) *destination {
 	return d
 }
 
-var errNoOrigin = errors.New("no header of Spring Kafka, Kafka Connect or a share group has its original topic; " +
+var errNoOrigin = errors.New("no header of a known framework has its original topic; " +
 	"specify a destination, with a filter that excludes the records that have one")
 
 // route replaces a dead letter's topic and partition with those that it returns to.
