@@ -27,6 +27,7 @@ import (
 	"weir/protocol"
 	"weir/protocol/record"
 	"weir/protocol/release"
+	"weir/registry/remote"
 	"weir/security/acl"
 )
 
@@ -82,6 +83,10 @@ type Server struct {
 
 	// Schemas knows the schema ids in records; nil if there is no schema registry.
 	Schemas SchemaRegistry
+	// SchemaClient reaches that registry, for the control API. SchemaTopic is its topic, or "" if that
+	// may be in another cluster.
+	SchemaClient remote.Config
+	SchemaTopic  string
 	// Registry is the schema registry in this process, for clients that look for one.
 	Registry protocol.RegistryReport
 

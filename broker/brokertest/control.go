@@ -2,12 +2,14 @@ package brokertest
 
 import (
 	"context"
+	"encoding/json"
 	"net/http"
 	"net/http/httptest"
 	"testing"
 
 	"weir/broker/control"
 	"weir/broker/fault"
+	"weir/client/controlcodec"
 )
 
 // The types of the control API, which docs/control.md describes.
@@ -47,6 +49,7 @@ func Control(t testing.TB, brokers interface{ Control() *control.Control }) *Con
 		t.Fatal("brokertest: Control needs control.enable=true")
 	}
 	findingsOnFailure(t, brokers.Control())
+	brokers.Control().UseCodec(controlcodec.Open)
 	return &Controller{API: brokers.Control(), t: t}
 }
 
@@ -83,14 +86,40 @@ func (c *Controller) CreateTopic(topic Topic) {
 	c.do(func(ctx context.Context) error { return c.API.CreateTopic(ctx, topic) })
 }
 
-// Produce writes records. Keys choose partitions as in franz-go and Java.
+// Produce writes records. Keys choose partitions as in franz-go and Java. Plain text for a topic
+// with a schema logs a warning.
 func (c *Controller) Produce(topic string, records ...NewRecord) (written []control.Written) {
 	c.t.Helper()
 	c.do(func(ctx context.Context) (err error) {
+		c.warn(c.API.SchemaWarnings(ctx, topic, records))
 		written, err = c.API.Write(ctx, topic, control.Murmur2, records)
 		return err
 	})
 	return written
+}
+
+// ProduceReadable writes records such as {"key": "17", "value": {"amount": 12.5}}. It encodes values with
+// the topic's schema, and keys if they have one. The broker needs schema.registry.url.
+func (c *Controller) ProduceReadable(topic string, records ...string) []control.Written {
+	c.t.Helper()
+	w := control.Writing{Topic: topic, Form: "readable"}
+	for _, r := range records {
+		w.Records = append(w.Records, json.RawMessage(r))
+	}
+	var result control.WriteResult
+	c.do(func(ctx context.Context) (err error) {
+		result, err = c.API.WriteJSON(ctx, w)
+		return err
+	})
+	c.warn(result.Warnings)
+	return result.Records
+}
+
+func (c *Controller) warn(warnings []string) {
+	c.t.Helper()
+	for _, text := range warnings {
+		c.t.Logf("brokertest: warning: %s", text)
+	}
 }
 
 // Records returns the committed records of a topic, by partition and offset.

@@ -47,6 +47,7 @@ type Control struct {
 	process Process
 	faults  *fault.Set
 	secret  string
+	codec   atomic.Pointer[func(CodecOptions) Codec]
 
 	resets     atomic.Int64 // calls of Forget
 	restarting atomic.Int32 // calls of Restart in progress

@@ -129,7 +129,7 @@ func (c *Control) operations() []httpOperation {
 		newTopic Topic
 		query    Query
 		rewind   Rewinding
-		write    writeRequest
+		write    Writing
 		wait     waitRequest
 		spec     faultRequest
 		topic    struct{ Topic string }
@@ -155,7 +155,7 @@ func (c *Control) operations() []httpOperation {
 	return []httpOperation{
 		{"topics/create", &newTopic, func(ctx context.Context) (any, error) { return nil, c.CreateTopic(ctx, newTopic) }},
 		{"topics/clean", &topic, func(ctx context.Context) (any, error) { return nil, c.Clean(ctx, topic.Topic) }},
-		{"records/write", &write, func(ctx context.Context) (any, error) { return write.run(ctx, c) }},
+		{"records/write", &write, func(ctx context.Context) (any, error) { return c.WriteJSON(ctx, write) }},
 		{"records/read", &query, func(ctx context.Context) (any, error) { return c.Read(ctx, query) }},
 		{"groups/describe", &group, func(ctx context.Context) (any, error) { return c.Describe(ctx, group.Group) }},
 		{"groups/wait", &wait, func(ctx context.Context) (any, error) { return wait.run(ctx, c) }},
@@ -183,38 +183,6 @@ func (c *Control) operations() []httpOperation {
 		}},
 		{"producers/fence", &fence, func(ctx context.Context) (any, error) { return nil, c.Fence(ctx, fence.ID) }},
 	}
-}
-
-type writeRequest struct {
-	Topic       string
-	Partitioner Partitioner
-	Records     []json.RawMessage
-}
-
-func (q *writeRequest) run(ctx context.Context, c *Control) (any, error) {
-	records := make([]NewRecord, len(q.Records))
-	for i, text := range q.Records {
-		r, err := recordjson.Parse(text)
-		switch {
-		case err != nil:
-			return nil, invalid("record %d: %v", i+1, err)
-		case r.Unknown != "":
-			return nil, invalid("record %d: %s", i+1, r.Unknown)
-		case r.Edited:
-			return nil, invalid("record %d: edits of decoded are not supported: send the encoded bytes", i+1)
-		case r.Key.Encode || r.Value.Encode:
-			return nil, invalid("record %d: keySchema and valueSchema are not supported: send the encoded bytes", i+1)
-		}
-		records[i] = NewRecord{Key: r.Key.Bytes, Value: r.Value.Bytes, Partition: r.Partition}
-		if r.HasTime {
-			records[i].Timestamp = &r.Timestamp
-		}
-		for _, h := range r.Headers {
-			records[i].Headers = append(records[i].Headers, Header(h))
-		}
-	}
-	written, err := c.Write(ctx, q.Topic, q.Partitioner, records)
-	return map[string]any{"records": written}, err
 }
 
 type waitRequest struct {

@@ -3,6 +3,7 @@ package control
 import (
 	"bytes"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
@@ -24,6 +25,10 @@ type Record struct {
 	Key       []byte   `json:"key_base64"`
 	Value     []byte   `json:"value_base64"`
 	Headers   []Header `json:"headers"`
+
+	// With Query.Form, the JSON of a key or value that has a schema. Otherwise they are nil.
+	ReadableKey   json.RawMessage `json:"key,omitempty"`
+	ReadableValue json.RawMessage `json:"value,omitempty"`
 }
 
 // Query selects the records to read.
@@ -33,6 +38,7 @@ type Query struct {
 	Count       int    `json:"count"`       // wait until there are so many records
 	Uncommitted bool   `json:"uncommitted"` // include aborted records, and those of open transactions
 	MissingOK   bool   `json:"missing_ok"`  // a topic that does not exist has no records
+	Form        string `json:"form"`        // "readable" decodes keys and values with their schemas
 }
 
 // maxReadBytes limits the result of Read. Each record counts as recordCost bytes more than its data.
@@ -56,6 +62,9 @@ type partitionRead struct {
 
 // Read returns records by partition and offset.
 func (c *Control) Read(ctx context.Context, q Query) ([]Record, error) {
+	if err := checkForm(q.Form); err != nil {
+		return nil, err
+	}
 	var r reading
 	all := []Record{}
 	err := c.retry(ctx, fmt.Sprintf("reading topic %q", q.Topic), func() error {
@@ -75,6 +84,9 @@ func (c *Control) Read(ctx context.Context, q Query) ([]Record, error) {
 		all, err = c.readMore(ctx, v, q, &r)
 		return err
 	})
+	if err == nil && q.Form != "" {
+		err = c.decode(ctx, all)
+	}
 	if err != nil {
 		return nil, err
 	}

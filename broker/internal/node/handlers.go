@@ -133,7 +133,6 @@ func (sv *serving) newAPI() *api.Server {
 			Log:      sv.log,
 		}),
 		Observer:       sv.newObserver(),
-		Schemas:        openSchemaRegistry(sv.settings, &sv.cfg, sv.log),
 		Registry:       sv.cfg.SchemaRegistryReport,
 		Stale:          sv.cfg.Stale,
 		Now:            sv.cfg.Now,
@@ -157,6 +156,7 @@ func (sv *serving) newAPI() *api.Server {
 		},
 		MayLackMetadata: func() bool { return sv.cluster.quorum.MayLackMetadata() },
 	}
+	connectSchemaRegistry(s, sv.settings, &sv.cfg, sv.log)
 	if sv.storage.branched != nil {
 		s.OlderRecords = sv.storage.branched.olderRecords
 	}

@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 
 	"weir/broker"
+	"weir/client/controlcodec"
 	"weir/cmd/weir/internal/rpk"
 	"weir/cmd/weir/realm"
 	"weir/cmd/weir/schemas"
@@ -56,6 +57,9 @@ func Listen(s *config.Static, environ []string, version string, log *slog.Logger
 // Start connects the services to the broker, which has started.
 func (b *Embedded) Start(now *broker.Broker) {
 	b.entry.Start(now)
+	if c := now.Control(); c != nil {
+		c.UseCodec(controlcodec.Open)
+	}
 	b.first.Store(now)
 	close(b.started)
 	if b.registry != nil {

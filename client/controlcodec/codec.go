@@ -1,0 +1,63 @@
+// Package controlcodec gives the control API the codec of the commands. It is separate because a broker
+// does not link their Kafka library.
+package controlcodec
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"weir/broker/control"
+	"weir/client/jsonline"
+	"weir/registry/records"
+	"weir/registry/remote"
+)
+
+type codec struct{ jsonline.Parser }
+
+// Open is the argument of control.Control.UseCodec.
+func Open(o control.CodecOptions) control.Codec {
+	c := &codec{jsonline.Parser{EncodeAll: o.Form != "", Readable: o.Form != ""}}
+	if o.Warn != nil {
+		c.Warn = func(_, text string) { o.Warn(text) }
+	}
+	if len(o.RegistryURLs) > 0 {
+		c.Codec.Registry = records.NewForCommand(remote.Config{URLs: o.RegistryURLs, User: o.RegistryUser,
+			Transport: o.RegistryTransport})
+	}
+	return c
+}
+
+var errNoRegistry = fmt.Errorf("%w: set schema.registry.url, or start the broker with --with-registry", records.ErrNoRegistry)
+
+func (c *codec) Encode(ctx context.Context, topic string, text []byte) (control.NewRecord, error) {
+	if c.EncodeAll && c.Codec.Registry == nil { // the parser would write text
+		return control.NewRecord{}, errNoRegistry
+	}
+	r := kgo.Record{Topic: topic}
+	_, err := c.ParseRecord(ctx, text, &r)
+	if errors.Is(err, jsonline.ErrNoEncoder) {
+		err = fmt.Errorf("%w, but %w", err, errNoRegistry)
+	}
+	encoded := control.NewRecord{Key: r.Key, Value: r.Value}
+	for _, h := range r.Headers {
+		encoded.Headers = append(encoded.Headers, control.Header(h))
+	}
+	return encoded, err
+}
+
+func (c *codec) Decode(ctx context.Context, r *control.Record) error {
+	from := kgo.Record{Topic: r.Topic, Key: r.Key, Value: r.Value}
+	for _, h := range r.Headers {
+		from.Headers = append(from.Headers, kgo.RecordHeader(h))
+	}
+	key, _ := c.Codec.Decode(ctx, &from, records.Key) // a binary key can look like a schema id
+	value, err := c.Codec.Decode(ctx, &from, records.Value)
+	if errors.Is(err, records.ErrNoRegistry) {
+		return errNoRegistry
+	}
+	r.ReadableKey, r.ReadableValue = key.JSON, value.JSON
+	return err
+}
