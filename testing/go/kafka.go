@@ -1,6 +1,7 @@
 package weirtest
 
 import (
+	"encoding/json"
 	"testing"
 	"time"
 )
@@ -117,6 +118,10 @@ type NewRecord struct {
 	Headers    []Header
 	Partition  *int32
 	Timestamp  *int64 // in milliseconds since 1970
+
+	// ReadableValue replaces Value, and is encoded from its JSON with the topic's schema. So is
+	// ReadableKey, if the topic has a schema for keys.
+	ReadableKey, ReadableValue any
 }
 
 // Written is the position of a record.
@@ -125,20 +130,34 @@ type Written struct {
 	Offset    int64
 }
 
-// Produce writes records.
+// Produce writes records. Plain text for a topic with a schema logs a warning.
 func (k *Kafka) Produce(topic string, records ...NewRecord) []Written {
 	k.t.Helper()
 	var all []Fields
+	request := Fields{"topic": topic}
 	for _, r := range records {
 		headers := []Fields{}
 		for _, h := range r.Headers {
 			headers = append(headers, Fields{"name": h.Key, "valueBase64": h.Value})
 		}
-		all = append(all, Fields{"key_base64": r.Key, "value_base64": r.Value, "headerList": headers,
-			"partition": r.Partition, "timestamp": r.Timestamp})
+		record := Fields{"key_base64": r.Key, "value_base64": r.Value, "headerList": headers,
+			"partition": r.Partition, "timestamp": r.Timestamp}
+		for name, data := range (Fields{"key": r.ReadableKey, "value": r.ReadableValue}) {
+			if data != nil {
+				record[name], request["form"] = data, "readable"
+			}
+		}
+		all = append(all, record)
 	}
-	var result struct{ Records []Written }
-	k.Do("records/write", Fields{"topic": topic, "records": all}, &result)
+	request["records"] = all
+	var result struct {
+		Records  []Written
+		Warnings []string
+	}
+	k.Do("records/write", request, &result)
+	for _, text := range result.Warnings {
+		k.t.Logf("weirtest: warning: %s", text)
+	}
 	return result.Records
 }
 
@@ -150,6 +169,10 @@ type Record struct {
 	Key       []byte `json:"key_base64"`
 	Value     []byte `json:"value_base64"`
 	Headers   []Header
+
+	// With Query.Form, the JSON of a key or value that has a schema. Otherwise they are nil.
+	ReadableKey   json.RawMessage `json:"key"`
+	ReadableValue json.RawMessage `json:"value"`
 }
 
 // Query selects the records to read.
@@ -159,6 +182,8 @@ type Query struct {
 	Count       int    `json:"count"`       // wait until there are so many records
 	Uncommitted bool   `json:"uncommitted"` // include aborted and open transactions
 	MissingOK   bool   `json:"missing_ok"`  // a topic that does not exist has no records
+
+	Form string `json:"form,omitempty"` // "readable" decodes keys and values with their schemas
 }
 
 // Records returns the committed records of a topic, by partition and offset.

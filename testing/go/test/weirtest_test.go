@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"log"
+	"net/http"
 	"os"
 	"path/filepath"
 	"reflect"
@@ -185,4 +186,27 @@ func TestConnect(t *testing.T) {
 	must(t, err)
 	must(t, b.Close()) // leaves it running
 	wantText(t, b.Call("faults/add", time.Minute, weirtest.Fields{"future": true}, nil), "older than this package")
+}
+
+// logging collects what a test logs.
+type logging struct {
+	testing.TB
+	text string
+}
+
+func (l *logging) Logf(format string, args ...any) { l.text += fmt.Sprintf(format, args...) }
+
+func TestReadableRecords(t *testing.T) {
+	logged := &logging{TB: t}
+	kafka := use(logged)
+	const schema = `{"type": "record", "name": "Order", "fields": [{"name": "order_id", "type": "long"}]}`
+	resp, err := http.Post(kafka.SchemaRegistryURL+"/subjects/orders-value/versions", "application/json",
+		strings.NewReader(fmt.Sprintf(`{"schema": %q}`, schema)))
+	must(t, err)
+	must(t, resp.Body.Close())
+	kafka.Produce("orders", weirtest.NewRecord{Key: []byte("a"), ReadableValue: map[string]int{"order_id": 7}},
+		weirtest.NewRecord{Value: []byte("tea")})
+	wantText(t, logged.text, "subject orders-value has a schema")
+	r := kafka.Read(weirtest.Query{Topic: "orders", Form: "readable"})[0]
+	wantText(t, fmt.Sprintf("%s %x %s", r.Key, r.Value[5:], r.ReadableValue), `a 0e {"order_id":7}`)
 }

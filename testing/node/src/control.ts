@@ -42,8 +42,10 @@ export function needsControl(feature: string): Error {
   );
 }
 
-function rename(object: object, to: (name: string) => string, convert = (value: unknown) => value): object {
-  return Object.fromEntries(Object.entries(object).map(([name, value]) => [to(name), convert(value)]));
+function rename(object: object, to: (name: string) => string, convert?: (value: unknown) => unknown): object {
+  // The names in a readable key or value are the user's.
+  const inner = (name: string, value: unknown) => (convert && name !== "key" && name !== "value" ? convert(value) : value);
+  return Object.fromEntries(Object.entries(object).map(([name, value]) => [to(name), inner(name, value)]));
 }
 
 function camel(value: unknown): unknown {

@@ -7,7 +7,7 @@ import { Group, type GroupDescription, type WaitOptions } from "./group";
 import { send, TimedOut } from "./http";
 import { Process } from "./process";
 import { findProgram } from "./program";
-import { encode, fromControl, fromRest, headerList } from "./records";
+import { dataField, encode, fromControl, fromRest, headerList } from "./records";
 import type { Data, Encoded, FullRecord, Query, Record, RecordOptions, Written } from "./records";
 import { RestProxy } from "./rest";
 
@@ -176,19 +176,24 @@ export class Weir {
 
   /** Writes a record, and returns its partition and offset. */
   async produce(topic: string, value: Data, options: RecordOptions = {}): Promise<Written> {
-    const { key, partition, timestamp, partitioner } = options;
+    const { key, partition, timestamp, partitioner, readable } = options;
+    const form = readable ? "readable" : undefined;
     if (!this.#api) {
-      return this.#rest({ timestamp, partitioner }).produce(topic, value, options);
+      return this.#rest({ timestamp, partitioner, readable: form }).produce(topic, value, options);
     }
     const record = {
-      key_base64: encode(key),
-      value_base64: encode(value),
+      ...dataField("key", key, readable),
+      ...dataField("value", value, readable),
       headerList: headerList(options).map(([name, data]) => ({ name, valueBase64: encode(data) })),
       partition,
       timestamp,
     };
-    const fields = { topic, records: [record], partitioner };
-    return (await this.#api.call<{ records: [Written] }>("records/write", fields)).records[0];
+    const fields = { topic, records: [record], partitioner, form };
+    const { records, warnings = [] } = await this.#api.call<{ records: [Written]; warnings?: string[] }>("records/write", fields);
+    for (const text of warnings) {
+      console.warn(`weir-testing: ${text}`);
+    }
+    return records[0];
   }
 
   /**
@@ -197,12 +202,13 @@ export class Weir {
    */
   async records(topic: string, query: Query = {}): Promise<FullRecord[]> {
     const { count = 0, timeout = 10_000, partition, uncommitted, missingOk } = query;
+    const form = query.readable ? "readable" : undefined;
     const api = this.#api;
     if (!api) {
-      const proxy = this.#rest({ partition, uncommitted, missingOk });
+      const proxy = this.#rest({ partition, uncommitted, missingOk, readable: form });
       return (await proxy.waitForRecords(topic, count, timeout)).map(fromRest);
     }
-    const fields = { topic, partition, uncommitted };
+    const fields = { topic, partition, uncommitted, form };
     const read = (missingOk?: boolean) => api.call<{ records: Encoded[] }>("records/read", { ...fields, missingOk });
     if (count === 0) {
       return (await read(missingOk)).records.map(fromControl);

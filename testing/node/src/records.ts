@@ -9,12 +9,16 @@ export interface Record {
   value: Buffer | null;
 }
 
-/** A record that was read. The headers and the timestamp are not enumerable, so comparisons ignore them. */
+/** A record that was read. Its own properties are not enumerable, so comparisons ignore them. */
 export interface FullRecord extends Record {
   /** The names and values, in order. A name can occur more than once. */
   readonly headers: [string, Buffer | null][];
   /** The milliseconds since 1970. */
   readonly timestamp: number;
+  /** The decoded key, if it has a schema and was read with `readable`. */
+  readonly readableKey?: unknown;
+  /** The decoded value, if it has a schema and was read with `readable`. */
+  readonly readableValue?: unknown;
 }
 
 /** Bytes are written as they are, strings as UTF-8, `null` as no value, other values as JSON. */
@@ -29,6 +33,8 @@ export interface RecordOptions {
   timestamp?: number;
   /** How a key chooses the partition: as in KafkaJS and Java (the default), or as in librdkafka. */
   partitioner?: "murmur2" | "crc32";
+  /** Encodes the value with the topic's schema, and the key if it has one. */
+  readable?: boolean;
 }
 
 /** Where a record was written. */
@@ -48,22 +54,29 @@ export interface Query {
   uncommitted?: boolean;
   /** A topic that does not exist has no records, instead of being an error. */
   missingOk?: boolean;
+  /** Decodes keys and values as `readableKey` and `readableValue`. */
+  readable?: boolean;
 }
 
 /** A record as the control API returns it. */
 export interface Encoded extends Written {
   topic: string;
   timestamp: number;
+  key?: unknown;
+  value?: unknown;
   keyBase64: string | null;
   valueBase64: string | null;
   headers: { key: string; valueBase64: string | null }[];
 }
 
-export function fromControl({ topic, partition, offset, keyBase64, valueBase64, headers, timestamp }: Encoded): FullRecord {
+export function fromControl(found: Encoded): FullRecord {
+  const { topic, partition, offset, keyBase64, valueBase64, headers, timestamp } = found;
   const record = { topic, partition, offset, key: decode(keyBase64), value: decode(valueBase64) };
   return Object.defineProperties(record, {
     headers: { value: headers.map((header) => [header.key, decode(header.valueBase64)]), writable: true },
     timestamp: { value: timestamp, writable: true },
+    readableKey: { value: found.key, writable: true },
+    readableValue: { value: found.value, writable: true },
   }) as FullRecord;
 }
 
@@ -81,6 +94,11 @@ export function fromRest(record: Record): FullRecord {
 
 export function headerList({ headers }: RecordOptions): [string, Data][] {
   return Array.isArray(headers) ? headers : Object.entries(headers ?? {});
+}
+
+/** Returns the field of a key or a value for the control API. */
+export function dataField(name: string, data: Data, readable?: boolean): object {
+  return readable && !(data instanceof Uint8Array) ? { [name]: data } : { [`${name}_base64`]: encode(data) };
 }
 
 export function encode(data: Data): string | undefined {

@@ -36,6 +36,19 @@ async function start(t, options) {
   return own;
 }
 
+test("readable records", async (t) => {
+  const schema = JSON.stringify({ type: "record", name: "Order", fields: [{ name: "order_id", type: "long" }] });
+  const request = { method: "POST", headers: { "content-type": "application/json" }, body: JSON.stringify({ schema }) };
+  assert.ok((await globalThis.fetch(`${weir.schemaRegistryUrl}/subjects/orders-value/versions`, request)).ok);
+  const warn = t.mock.method(console, "warn", () => {});
+  await weir.produce("orders", { order_id: 7 }, { key: "anna", readable: true });
+  await weir.produce("orders", { order_id: 8 });
+  assert.equal(warn.mock.callCount(), 1);
+  assert.match(warn.mock.calls[0].arguments[0], /subject orders-value has a schema/);
+  const [encoded, plain] = await weir.records("orders", { readable: true });
+  assert.deepEqual([`${encoded.key}`, encoded.readableValue, plain.readableValue], ["anna", { order_id: 7 }, undefined]);
+});
+
 test("records have headers and timestamps", async () => {
   await weir.createTopic("orders", { partitions: 2 });
   const headers = [["id", Buffer.of(255)], ["id", Buffer.of()], ["none", null]];

@@ -1,4 +1,5 @@
 import dataclasses
+import json
 import math
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
@@ -13,6 +14,7 @@ from confluent_kafka import Consumer, KafkaException, Producer
 from confluent_kafka.admin import AdminClient
 
 from weir_testing import Record, Weir, WeirError
+from weir_testing._http import request
 
 TIMEOUT = 60
 
@@ -39,6 +41,22 @@ def consuming(kafka: Weir) -> Iterator["Queue[object]"]:
         finally:
             stop.set()
             running.result()
+
+
+def test_readable_records(kafka_broker: Weir) -> None:
+    order = {"type": "record", "name": "Order", "fields": [{"name": "order_id", "type": "long"}]}
+    for part, schema in ("key", "string"), ("value", order):
+        url = f"{kafka_broker.schema_registry_url}/subjects/orders-{part}/versions"
+        request("POST", url, {"schema": json.dumps(schema)})
+    kafka_broker.produce("orders", {"order_id": 7}, "anna", readable=True)
+    kafka_broker.produce("orders", None, "anna", readable=True)
+    with pytest.warns(UserWarning, match="subject orders-value has a schema"):
+        kafka_broker.produce("orders", {"order_id": 8})
+    with pytest.raises(WeirError, match="order_id"):
+        kafka_broker.produce("orders", {"order_id": "x"}, readable=True)
+    found = kafka_broker.records("orders", 3, readable=True)
+    decoded = [(record.readable_key, record.readable_value) for record in found]
+    assert decoded == [("anna", {"order_id": 7}), ("anna", None), (None, None)]
 
 
 def test_records_have_headers_and_timestamps(kafka_broker: Weir) -> None:

@@ -64,6 +64,22 @@ impl NewRecord {
         self
     }
 
+    /// Sets the key as JSON, which is encoded if the topic has a schema for keys.
+    pub fn readable_key(self, json: impl Into<Value>) -> Self {
+        self.readable("key", json.into())
+    }
+
+    /// Sets the value as JSON, which is encoded with the topic's schema.
+    pub fn readable_value(self, json: impl Into<Value>) -> Self {
+        self.readable("value", json.into())
+    }
+
+    fn readable(mut self, part: &str, json: Value) -> Self {
+        self.request["form"] = "readable".into();
+        self.record[part] = json;
+        self
+    }
+
     /// Adds a header. A name can occur more than once.
     pub fn header(mut self, name: &str, value: Option<&[u8]>) -> Self {
         self.headers.push(json!({"name": name, "valueBase64": value.map(encode)}));
@@ -125,6 +141,12 @@ impl Query {
         self
     }
 
+    /// Decodes keys and values with their schemas, for [`FullRecord::readable_value`].
+    pub fn readable(mut self) -> Self {
+        self.fields["form"] = "readable".into();
+        self
+    }
+
     /// Treats a topic that does not exist as empty.
     pub fn missing_ok(mut self) -> Self {
         self.fields["missing_ok"] = true.into();
@@ -161,6 +183,10 @@ pub struct FullRecord {
     pub value: Option<Vec<u8>>,
     /// The names and values of the headers, in their order.
     pub headers: Vec<(String, Option<Vec<u8>>)>,
+    /// The decoded key, if it has a schema and was read with [`Query::readable`].
+    pub readable_key: Option<Value>,
+    /// The decoded value, if it has a schema and was read with [`Query::readable`].
+    pub readable_value: Option<Value>,
 }
 
 impl FullRecord {
@@ -172,6 +198,8 @@ impl FullRecord {
             key: bytes(json, "key_base64")?,
             value: bytes(json, "value_base64")?,
             headers: list(json, "headers", |h| Ok((text(h, "key")?, bytes(h, "value_base64")?)))?,
+            readable_key: json.get("key").cloned(),
+            readable_value: json.get("value").cloned(),
         })
     }
 }
@@ -199,12 +227,15 @@ impl Weir {
     /// The broker can reject the record, for example because it is too large.
     pub fn produce_with(&self, record: &NewRecord) -> Result<Written> {
         let NewRecord { mut request, mut record, headers } = record.clone();
-        if record.get("value_base64").is_none() {
+        if record.get("value_base64").is_none() && record.get("value").is_none() {
             record["value"] = Value::Null;
         }
         record["headerList"] = headers.into();
         request["records"] = json!([record]);
         let response = self.control("produce_with")?.call("records/write", &request)?;
+        for warning in response["warnings"].as_array().into_iter().flatten() {
+            eprintln!("weir-testing: {}", warning.as_str().unwrap_or_default());
+        }
         let written = &response["records"][0];
         Ok(Written { partition: number(written, "partition")?, offset: number(written, "offset")? })
     }

@@ -6,6 +6,7 @@ use std::time::Duration;
 use rdkafka::consumer::{BaseConsumer, CommitMode, Consumer};
 use rdkafka::producer::{BaseProducer, BaseRecord, Producer};
 use rdkafka::ClientConfig;
+use serde_json::json;
 use weir_testing::{
     Error, FaultSpec, NewRecord, NewTopic, Query, Record, Shutdown, Weir, ALL_BROKERS,
 };
@@ -289,4 +290,26 @@ fn faults_skip_and_count() {
         send(&producer, "counted");
         assert_eq!((requests.hits().unwrap(), fault.hits().unwrap()), hits);
     }
+}
+
+#[test]
+fn plain_text_gets_a_warning() {
+    let (passed, printed) = run("readable_records", &[]);
+    assert!(passed, "{printed}");
+    assert_contains(&printed, "subject orders-value has a schema");
+}
+
+#[test]
+#[ignore = "plain_text_gets_a_warning runs it"]
+fn readable_records() {
+    let kafka = Weir::start().unwrap();
+    let schema = r#"{"type":"record","name":"Order","fields":[{"name":"id","type":"long"}]}"#;
+    let url = format!("{}/subjects/orders-value/versions", kafka.schema_registry_url().unwrap());
+    minreq::post(url).with_json(&json!({"schema": schema})).unwrap().send().unwrap();
+    let order = json!({"id": 7});
+    kafka.produce_with(&NewRecord::to("orders").readable_value(order.clone())).unwrap();
+    kafka.produce("orders", None, Some(b"tea")).unwrap();
+    let found = kafka.records_with(&Query::of("orders").readable()).unwrap();
+    let values: Vec<_> = found.into_iter().map(|record| record.readable_value).collect();
+    assert_eq!(values, [Some(order), None]);
 }

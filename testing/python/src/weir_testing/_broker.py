@@ -4,6 +4,7 @@ import json
 import os
 import sys
 import uuid
+import warnings
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from types import TracebackType
@@ -18,7 +19,7 @@ from weir_testing._group import Group
 from weir_testing._http import TimedOutError, request
 from weir_testing._process import Process
 from weir_testing._program import find_program
-from weir_testing._records import Record, Written, encode, parse_record
+from weir_testing._records import Record, Written, data_field, encode, parse_record
 from weir_testing._rest import RestProxy
 
 #: Names a server that already runs: the line of JSON that ``weir broker --ephemeral`` prints.
@@ -166,6 +167,7 @@ class Weir:
         partition: int | None = None,
         timestamp: int | None = None,
         partitioner: str | None = None,
+        readable: bool = False,
     ) -> Written:
         """Write a record, and return its partition and offset.
 
@@ -174,21 +176,26 @@ class Weir:
 
         :param timestamp: milliseconds since 1970
         :param partitioner: ``"murmur2"`` as in Java (the default), or ``"crc32"`` as in librdkafka
+        :param readable: encode the value with the topic's schema, and the key if it has one
         """
         pairs = headers.items() if isinstance(headers, Mapping) else headers or ()
+        form = "readable" if readable else None
         if not self._api:
-            proxy = self._rest(timestamp=timestamp, partitioner=partitioner)
+            proxy = self._rest(timestamp=timestamp, partitioner=partitioner, readable=form)
             return proxy.produce(topic, value, key, pairs, partition)
         record = {
-            "key_base64": encode(key),
-            "value_base64": encode(value),
+            **data_field("key", key, readable=readable),
+            **data_field("value", value, readable=readable),
             "headerList": [{"name": name, "valueBase64": encode(data)} for name, data in pairs],
             "partition": partition,
             "timestamp": timestamp,
         }
-        done = self._api.call(
-            "records/write", topic=topic, records=[record], partitioner=partitioner
-        )["records"][0]
+        result = self._api.call(
+            "records/write", topic=topic, records=[record], partitioner=partitioner, form=form
+        )
+        for text in result.get("warnings", ()):
+            warnings.warn(text, stacklevel=2)
+        done = result["records"][0]
         return Written(done["partition"], done["offset"])
 
     def records(
@@ -200,6 +207,7 @@ class Weir:
         partition: int | None = None,
         uncommitted: bool = False,
         missing_ok: bool = False,
+        readable: bool = False,
     ) -> list[Record]:
         """Return the committed records of a topic, by partition and offset.
 
@@ -207,13 +215,19 @@ class Weir:
         :param timeout: how many seconds to wait for them
         :param uncommitted: include the records of aborted and open transactions
         :param missing_ok: a topic that does not exist has no records, instead of being an error
+        :param readable: decode keys and values as ``readable_key`` and ``readable_value``
         """
+        form = "readable" if readable else None
         if not self._api:
             proxy = self._rest(
-                partition=partition, uncommitted=uncommitted or None, missing_ok=missing_ok or None
+                partition=partition,
+                uncommitted=uncommitted or None,
+                missing_ok=missing_ok or None,
+                readable=form,
             )
             return proxy.wait_for_records(topic, count, timeout)
         query: dict[str, Any] = {"topic": topic, "partition": partition, "uncommitted": uncommitted}
+        query["form"] = form
         if not count:
             found = self._api.call("records/read", missing_ok=missing_ok, **query)["records"]
             return [parse_record(record) for record in found]
@@ -237,6 +251,7 @@ class Weir:
         partition: int | None = None,
         uncommitted: bool = False,
         missing_ok: bool = False,
+        readable: bool = False,
     ) -> list[Record]:
         """Like :meth:`records`, but other asyncio tasks keep running."""
         return await in_thread(
@@ -247,6 +262,7 @@ class Weir:
                 partition=partition,
                 uncommitted=uncommitted,
                 missing_ok=missing_ok,
+                readable=readable,
             )
         )
 

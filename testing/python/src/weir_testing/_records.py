@@ -15,7 +15,7 @@ from weir_testing._control import needs_control
 class Record:
     """A record of a topic.
 
-    The headers and the timestamp are not fields, so they do not count in comparisons.
+    The properties are not fields, so they do not count in comparisons.
     """
 
     topic: str
@@ -33,6 +33,16 @@ class Record:
     def timestamp(self) -> int:
         """The milliseconds since 1970."""
         return int(self._detail("timestamp"))
+
+    @property
+    def readable_key(self) -> Any:
+        """The decoded key if it has a schema and was read with ``readable``, or else ``None``."""
+        return self._detail("readable_key")
+
+    @property
+    def readable_value(self) -> Any:
+        """The decoded value if it has a schema and was read with ``readable``, or else ``None``."""
+        return self._detail("readable_value")
 
     def _detail(self, name: str) -> Any:
         if name not in vars(self):
@@ -52,7 +62,15 @@ def parse_record(found: Mapping[str, Any]) -> Record:
     key, value = decode(found["key_base64"]), decode(found["value_base64"])
     record = Record(found["topic"], found["partition"], found["offset"], key, value)
     vars(record).update(headers=found["headers"], timestamp=found["timestamp"])
+    vars(record).update(readable_key=found.get("key"), readable_value=found.get("value"))
     return record
+
+
+def data_field(name: str, data: object, *, readable: bool) -> dict[str, object]:
+    """Return the field of a key or a value for the control API."""
+    if readable and not isinstance(data, (bytes, bytearray, memoryview)):
+        return {name: data}
+    return {f"{name}_base64": encode(data)}
 
 
 def encode(data: object) -> str | None:

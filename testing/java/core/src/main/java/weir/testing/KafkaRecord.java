@@ -12,6 +12,8 @@ public final class KafkaRecord {
   private final long offset;
   private final byte[] key;
   private final byte[] value;
+  private final String readableKey;
+  private final String readableValue;
   // The REST proxy returns neither of these. Then they are null.
   private final Instant timestamp;
   private final List<Header> headers;
@@ -22,6 +24,8 @@ public final class KafkaRecord {
     this.offset = offset;
     this.key = key;
     this.value = value;
+    this.readableKey = null;
+    this.readableValue = null;
     this.timestamp = null;
     this.headers = null;
   }
@@ -33,6 +37,8 @@ public final class KafkaRecord {
     offset = json.get("offset").getAsLong();
     key = Control.bytes(json, "key_base64");
     value = Control.bytes(json, "value_base64");
+    readableKey = json.has("key") ? json.get("key").toString() : null;
+    readableValue = json.has("value") ? json.get("value").toString() : null;
     timestamp = Instant.ofEpochMilli(json.get("timestamp").getAsLong());
     headers =
         Control.list(
@@ -74,6 +80,16 @@ public final class KafkaRecord {
   /** Returns the bytes of the value, or null. */
   public byte[] valueBytes() {
     return value;
+  }
+
+  /** Returns the key as JSON if it has a schema and {@link Query#readable()} was set, or null. */
+  public String readableKey() {
+    return readableKey;
+  }
+
+  /** Returns the value as JSON if it has a schema and {@link Query#readable()} was set, or null. */
+  public String readableValue() {
+    return readableValue;
   }
 
   /** Returns the timestamp. It needs the control API. */

@@ -3,12 +3,14 @@ package weir.testing;
 import com.google.gson.JsonArray;
 import com.google.gson.JsonNull;
 import com.google.gson.JsonObject;
+import com.google.gson.JsonParser;
 import java.time.Instant;
 
 /** A record for {@link Weir#produce(NewRecord)}. Keys and values can be null. */
 public final class NewRecord {
   private final String topic;
   private final JsonArray headers = new JsonArray();
+  private final JsonObject readable = new JsonObject();
   private byte[] key;
   private byte[] value;
   private Long timestamp;
@@ -43,6 +45,18 @@ public final class NewRecord {
   /** Sets the value. */
   public NewRecord value(byte[] bytes) {
     value = bytes;
+    return this;
+  }
+
+  /** Sets the key as JSON, which is encoded if the topic has a schema for keys. */
+  public NewRecord readableKey(String json) {
+    readable.add("key", JsonParser.parseString(json));
+    return this;
+  }
+
+  /** Sets the value as JSON, which is encoded with the topic's schema. */
+  public NewRecord readableValue(String json) {
+    readable.add("value", JsonParser.parseString(json));
     return this;
   }
 
@@ -86,9 +100,11 @@ public final class NewRecord {
     if (value == null) {
       record.add("value", JsonNull.INSTANCE);
     }
+    readable.entrySet().forEach(field -> record.add(field.getKey(), field.getValue()));
     JsonArray records = new JsonArray();
     records.add(record);
-    JsonObject request = Control.fields("topic", topic, "partitioner", partitioner);
+    String form = readable.size() > 0 ? "readable" : null;
+    JsonObject request = Control.fields("topic", topic, "partitioner", partitioner, "form", form);
     request.add("records", records);
     return request;
   }

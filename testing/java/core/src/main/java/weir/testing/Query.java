@@ -29,6 +29,12 @@ public final class Query {
     return this;
   }
 
+  /** Decodes keys and values with their schemas, for {@link KafkaRecord#readableValue()}. */
+  public Query readable() {
+    fields.addProperty("form", "readable");
+    return this;
+  }
+
   /** Treats a topic that does not exist as empty. */
   public Query missingOk() {
     fields.addProperty("missing_ok", true);

@@ -184,6 +184,9 @@ public final class Weir implements AutoCloseable {
   /** Writes a record, which can have headers, a timestamp and a partition. */
   public Written produce(NewRecord record) {
     JsonObject response = control("produce(NewRecord)").call("records/write", record.request());
+    if (Control.has(response, "warnings")) {
+      response.getAsJsonArray("warnings").forEach(text -> System.err.println("weir-testing: " + text.getAsString()));
+    }
     return Control.list(response, "records", Written::new).get(0);
   }
 

@@ -9,6 +9,8 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import static weir.testing.BrokerTest.assertContains;
 import static weir.testing.BrokerTest.message;
 
+import java.io.ByteArrayOutputStream;
+import java.io.PrintStream;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
@@ -52,6 +54,28 @@ class ControlTest {
     long crc32 = 0xcbf43926L; // of this key
     NewRecord keyed = NewRecord.to("orders").key("123456789").partitioner("crc32");
     assertEquals(crc32 % 7, kafka.produce(keyed).partition());
+  }
+
+  @Test
+  void readableRecords(Weir kafka) {
+    String schema = "{'type':'record','name':'Order','fields':[{'name':'id','type':'long'}]}".replace('\'', '"');
+    String url = kafka.schemaRegistryUrl() + "/subjects/orders-value/versions";
+    Http.send("POST", url, Control.fields("schema", schema), Http.JSON, Http.TIMEOUT_MS);
+    String order = "{\"id\":9007199254740993}";
+    kafka.produce(NewRecord.to("orders").key("anna").readableValue(order));
+    PrintStream original = System.err;
+    ByteArrayOutputStream printed = new ByteArrayOutputStream();
+    System.setErr(new PrintStream(printed, true));
+    try {
+      kafka.produce("orders", order);
+    } finally {
+      System.setErr(original);
+    }
+    assertContains("subject orders-value has a schema", printed.toString());
+
+    List<KafkaRecord> found = kafka.records(Query.of("orders").readable());
+    assertEquals(List.of("anna", order), List.of(found.get(0).key(), found.get(0).readableValue()));
+    assertNull(found.get(1).readableValue());
   }
 
   @Test
