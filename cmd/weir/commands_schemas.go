@@ -37,7 +37,7 @@ func schemasCommand(p process) *cobra.Command {
 	var version string
 	c := &cobra.Command{
 		Use:   "schemas [subject]",
-		Short: "List, show, check and register schemas",
+		Short: "List, show, check, register and delete schemas",
 		Long: `List the subjects of a schema registry, or print a subject's schema. The registry is that of
 --schema-registry, WEIR_SCHEMA_REGISTRY_URL, or schema.registry.url in the --command-config file, or
 else the one that the broker serves.`,
@@ -45,7 +45,9 @@ else the one that the broker serves.`,
   weir schemas --schema-registry http://registry:8081
   weir schemas orders-value --version 2
   weir schemas check orders-value order.avsc
-  weir schemas register orders-value order.proto --reference money.proto=money`,
+  weir schemas register orders-value order.proto
+  weir schemas compatibility orders-value FULL
+  weir schemas delete orders-value`,
 		Args: nameOrCommand, PreRunE: rejectEmpty, ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(_ *cobra.Command, args []string) error {
 			return f.run(func(ctx context.Context, s *commands.Subjects) error { return s.Show(ctx, args, version) })
@@ -56,8 +58,38 @@ else the one that the broker serves.`,
 	c.Flags().Var(filled{&version}, "version", "print this `version` instead of the latest")
 	c.AddCommand(
 		f.fileCommand("register", "Register a file as a version of a subject", (*commands.Subjects).Register),
-		f.fileCommand("check", "Check a file's compatibility with a subject", (*commands.Subjects).Check))
+		f.fileCommand("check", "Check a file's compatibility with a subject", (*commands.Subjects).Check),
+		f.deleteCommand(), f.compatibilityCommand())
 	return c
+}
+
+func (f *schemasFlags) deleteCommand() *cobra.Command {
+	var d commands.Deletion
+	c := &cobra.Command{
+		Use: "delete subject", Short: "Delete a subject or one of its versions", Args: cobra.ExactArgs(1), PreRunE: rejectEmpty,
+		Long: "Delete a subject or one of its versions. Without --permanent, existing records can still be decoded.",
+		RunE: func(_ *cobra.Command, args []string) error {
+			d.Subject = args[0]
+			return f.run(func(ctx context.Context, s *commands.Subjects) error { return s.Delete(ctx, d) })
+		},
+	}
+	c.Flags().Var(filled{&d.Version}, "version", "delete only this `version`: a number, or latest")
+	c.Flags().BoolVar(&d.Permanent, "permanent", false, "also delete the schemas that existing records need")
+	c.Flags().BoolVar(&f.DryRun, "dry-run", false, "show what would be deleted, and delete nothing")
+	return c
+}
+
+func (f *schemasFlags) compatibilityCommand() *cobra.Command {
+	return &cobra.Command{
+		Use: "compatibility subject [level]", Short: "Show or set a subject's compatibility level",
+		Long: `Show or set a subject's compatibility level: BACKWARD, FORWARD or FULL, each also with
+_TRANSITIVE, NONE, or default for the registry's level.`,
+		Args: cobra.RangeArgs(1, 2), PreRunE: rejectEmpty,
+		RunE: func(_ *cobra.Command, args []string) error {
+			args = append(args, "")
+			return f.run(func(ctx context.Context, s *commands.Subjects) error { return s.Compatibility(ctx, args[0], args[1]) })
+		},
+	}
 }
 
 func (f *schemasFlags) fileCommand(
@@ -66,7 +98,8 @@ func (f *schemasFlags) fileCommand(
 	var n commands.NewSchema
 	c := &cobra.Command{
 		Use: name + " subject file", Short: short, Args: cobra.ExactArgs(2), PreRunE: rejectEmpty,
-		Long: short + ".\n\nThe exit code is 2 if the schema is incompatible, and 1 after any other failure.",
+		Long: short + ", with the files that it imports.\n\n" +
+			"The exit code is 2 if the schema is incompatible, and 1 after any other failure.",
 		RunE: func(_ *cobra.Command, args []string) error {
 			n.Subject, n.File = args[0], args[1]
 			return f.run(func(ctx context.Context, s *commands.Subjects) error { return command(s, ctx, n) })
@@ -76,5 +109,6 @@ func (f *schemasFlags) fileCommand(
 		"extension .avsc, .proto or .json")
 	c.Flags().StringArrayVar(&n.References, "reference", nil, "an import or type that another subject defines, as "+
 		"`name=subject` or name=subject@version; can be repeated")
+	c.Flags().StringArrayVar(&n.ImportDirs, "import-dir", nil, "also find imports in this `directory`; can be repeated")
 	return c
 }

@@ -110,7 +110,7 @@ func TestSchemasCommand(t *testing.T) {
 		"v1.avsc": order + `]}`, "v2.txt": order + `{"name":"n","type":"int","default":0}]}`,
 		"bad.avsc": order + `{"name":"required","type":"int"}]}`, "broken.avsc": order, "empty.avsc": "",
 		"avro.json": order + `]}`,
-		"any.json":  `{"type":"object"}`, "money.proto": `syntax = "proto3"; message Money {}`,
+		"any.json":  `{"type":"object"}`, "cash.proto": `syntax = "proto3"; message Money {}`,
 		"bill.proto": `syntax = "proto3"; import "money.proto"; message Bill { Money total = 1; }`,
 	} {
 		if err := os.WriteFile(name, []byte(text), 0o600); err != nil {
@@ -144,7 +144,7 @@ func TestSchemasCommand(t *testing.T) {
 		{"orders --version 3", 1, "version 3"},
 		{"register bills bill.proto", 1, "--reference"},
 		{"register bills bill.proto --reference money.proto=a/money", 1, "a/money does not exist"},
-		{"register a/money money.proto", 0, "version 1"},
+		{"register a/money cash.proto", 0, "version 1"},
 		{"register bills bill.proto --reference money.proto=a/money", 0, "version 1"},
 		{"check bills bill.proto --reference money.proto=a/money@1", 0, "is compatible"},
 		{"bills", 0, "reference money.proto=a/money@1"},

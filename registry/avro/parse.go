@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"weir/registry/schema"
 )
 
 // maxSize is the largest size of a fixed that Avro's library for Java can read.
@@ -46,7 +48,7 @@ func (p *parser) parseType(v *Value) (*Type, error) {
 	case text:
 		t, err := p.findType(v.text)
 		if err == nil && t == nil {
-			err = refuse("Undefined name: %s", v)
+			err = p.missing(v.text, "Undefined name: %s", v)
 		}
 		return t, err
 	case list:
@@ -72,6 +74,12 @@ func (p *parser) findType(name string) (*Type, error) {
 	}
 	n, err = parseName(name, "")
 	return p.types[n], err
+}
+
+// missing returns the error for a name that findType has not found.
+func (p *parser) missing(name, format string, args ...any) error {
+	n, _ := parseName(name, p.namespace) // findType has checked it
+	return &schema.MissingImport{Name: n.String(), Message: fmt.Sprintf(format, args...)}
 }
 
 func (p *parser) parseUnion(v *Value) (*Type, error) {

@@ -76,8 +76,8 @@ func (p *parser) parseFieldType(v *Value, field string) (*Type, error) {
 	}
 	found, err := p.findType(name)
 	if err == nil && found == nil {
-		return nil, refuse("%s is not a defined name. The type of the \"%s\" field must be a defined name or a "+
-			"{\"type\": ...} expression.", t, field)
+		return nil, p.missing(name, "%s is not a defined name. The type of the \"%s\" field must be a defined name "+
+			"or a {\"type\": ...} expression.", t, field)
 	}
 	return found, err
 }

@@ -48,7 +48,7 @@ func load(v *value, imports []schema.Import) (*node, error) {
 		l.waiting = l.waiting[:last]
 		target, from, err := l.resolve(next.word, next.from)
 		if err != nil {
-			l.fail(next.at, "%s", err)
+			l.fail(next.at, "%w", err)
 			break
 		}
 		next.target = l.load(target, from, next.at)
@@ -58,7 +58,7 @@ func load(v *value, imports []schema.Import) (*node, error) {
 
 func (l *loader) fail(at *place, format string, args ...any) {
 	if l.err == nil {
-		l.err = fmt.Errorf("%s: %s", at, fmt.Sprintf(format, args...))
+		l.err = fmt.Errorf("%s: %w", at, fmt.Errorf(format, args...))
 	}
 }
 

@@ -5,6 +5,8 @@ import (
 	"net/url"
 	"strconv"
 	"strings"
+
+	"weir/registry/schema"
 )
 
 // draft is a version of the JSON Schema specification.
@@ -159,7 +161,9 @@ func (l *loader) resolve(word string, from scope) (*value, scope, error) {
 			return imported.follow(part)
 		}
 	}
-	return nil, scope{}, fmt.Errorf("the schema %s is missing: add it to the references, with this name", word)
+	name, _, _ := strings.Cut(word, "#")
+	return nil, scope{}, &schema.MissingImport{Name: name,
+		Message: fmt.Sprintf("the schema %s is missing: add it to the references, with this name", word)}
 }
 
 // findImport returns the import or the draft with a name, or nil.

@@ -16,6 +16,15 @@ type Import struct {
 	Text string
 }
 
+// MissingImport is the error of Parse for a type of Avro, or a $ref, that no import provides.
+type MissingImport struct {
+	Name    string // that the import needs
+	Message string
+}
+
+// Error implements error.
+func (m *MissingImport) Error() string { return m.Message }
+
 // Format parses the schemas of one type.
 type Format interface {
 	// Parse reads the text of a schema. imports has all schemas that the text needs, also those

@@ -8,8 +8,10 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
 
+	"weir/registry/protobuf"
 	"weir/registry/remote"
 	"weir/registry/schema"
 )
@@ -19,6 +21,7 @@ type NewSchema struct {
 	Subject, File string
 	Type          string   // "" to derive it from the file's extension
 	References    []string // name=subject or name=subject@version
+	ImportDirs    []string
 }
 
 // ErrIncompatible means that a command has printed why a schema is incompatible.
@@ -28,95 +31,246 @@ var ErrIncompatible = errors.New("the schema is incompatible")
 var schemaTypes = map[string]schema.Type{"avro": schema.Avro, ".avsc": schema.Avro, "protobuf": schema.Protobuf,
 	".proto": schema.Protobuf, "json": schema.JSONSchema, ".json": schema.JSONSchema}
 
-func (s *Subjects) load(ctx context.Context, n NewSchema) (loaded remote.Schema, err error) {
-	data, err := os.ReadFile(n.File)
+// load returns the file of n, after the files that it needs. It leaves mistakes in that file to the registry.
+func (s *Subjects) load(ctx context.Context, n NewSchema) ([]*schemaFile, error) {
+	text, err := readSchemaFile(n.File)
 	if err != nil {
-		return loaded, fmt.Errorf("cannot read the schema file: %w", err)
+		return nil, err
 	}
 	kind, ok := schemaTypes[strings.ToLower(cmp.Or(n.Type, filepath.Ext(n.File)))]
 	if !ok {
-		return loaded, fmt.Errorf("the type of %s is unknown: use --type avro, protobuf or json", n.File)
+		return nil, fmt.Errorf("the type of %s is unknown: use --type avro, protobuf or json", n.File)
 	}
-	loaded = remote.Schema{Type: string(kind), Text: strings.TrimPrefix(string(data), "\ufeff")}
-	if strings.TrimSpace(loaded.Text) == "" { // a registry can take that for its latest version
-		return loaded, fmt.Errorf("%s is empty", n.File)
+	if strings.TrimSpace(text) == "" { // a registry can take that for its latest version
+		return nil, fmt.Errorf("%s is empty", n.File)
 	}
+	for _, dir := range n.ImportDirs {
+		if _, err := os.ReadDir(dir); err != nil {
+			return nil, fmt.Errorf("cannot read the import directory: %w", err)
+		}
+	}
+	f := &schemaFile{Reference: remote.Reference{Subject: n.Subject}, path: n.File, text: text, kind: kind}
+	im := importer{dirs: n.ImportDirs, byName: map[string]*schemaFile{}}
 	for _, text := range n.References {
-		name, subject, _ := strings.Cut(text, "=")
-		version := "latest"
-		if at := strings.LastIndexByte(subject, '@'); at >= 0 {
-			subject, version = subject[:at], subject[at+1:]
-		}
-		if name == "" || subject == "" || version == "" {
-			return loaded, fmt.Errorf("--reference %q: use name=subject or name=subject@version", text)
-		}
-		v, err := s.find(ctx, subject, version)
+		given, err := s.findReference(ctx, text)
 		if err != nil {
-			return loaded, fmt.Errorf("--reference %s: %w", text, err)
+			return nil, err
 		}
-		loaded.References = append(loaded.References, remote.Reference{Name: name, Subject: subject, Version: v.Number})
+		im.byName[given.Name] = given
+		f.need(given)
 	}
-	return loaded, nil
+	if f.parse() == nil { // imports that only define options would make it another version
+		return []*schemaFile{f}, nil
+	}
+	if err := im.follow(f); err != nil && (len(im.files) > 0 || !errors.Is(err, errInvalidSchema)) {
+		return nil, fmt.Errorf("%s: %w", n.File, err)
+	}
+	return append(im.files, f), nil
 }
 
-// Register adds a version to a subject, unless the subject has the schema already.
+// findReference returns the version for a value of --reference.
+func (s *Subjects) findReference(ctx context.Context, text string) (*schemaFile, error) {
+	name, subject, _ := strings.Cut(text, "=")
+	version := "latest"
+	if at := strings.LastIndexByte(subject, '@'); at >= 0 {
+		subject, version = subject[:at], subject[at+1:]
+	}
+	if name == "" || subject == "" || version == "" {
+		return nil, fmt.Errorf("--reference %q: use name=subject or name=subject@version", text)
+	}
+	v, err := s.find(ctx, subject, version)
+	f := &schemaFile{Reference: remote.Reference{Name: name, Subject: subject, Version: v.Number}, text: v.Text}
+	if err == nil {
+		f.imports, err = s.registry.GetImports(ctx, []remote.Reference{f.Reference})
+	}
+	if err != nil {
+		return nil, fmt.Errorf("--reference %s: %w", text, err)
+	}
+	return f, nil
+}
+
+// Register adds a version to a subject, unless the subject has the schema already. It registers imports first.
 func (s *Subjects) Register(ctx context.Context, n NewSchema) error {
-	loaded, err := s.load(ctx, n)
+	files, err := s.load(ctx, n)
+	if err == nil && len(files) > 1 { // so that an incompatible file leaves no imports behind
+		err = s.checkFiles(ctx, n, files)
+	}
 	if err != nil {
 		return err
 	}
-	id, err := s.registry.Register(ctx, n.Subject, loaded)
-	if refusal, ok := errors.AsType[*remote.Refusal](err); ok && refusal.Status == http.StatusConflict {
-		return s.printIncompatible(n, []string{refusal.Message})
-	} else if err != nil {
-		return n.failure("register", err)
+	var id int32
+	for i, f := range files {
+		isImport := i < len(files)-1
+		if isImport && f.Version != 0 {
+			continue
+		}
+		loaded, _ := f.schema()
+		id, err = s.registry.Register(ctx, f.Subject, loaded)
+		if refusal, ok := errors.AsType[*remote.Refusal](err); ok && refusal.Status == http.StatusConflict {
+			return s.printIncompatible(f, []string{refusal.Message})
+		} else if err != nil {
+			return n.failure("register", f, err)
+		}
+		v, err := s.registry.FindVersion(ctx, f.Subject, loaded)
+		if f.Version = v.Number; !isImport { // a user may have only Write
+			break
+		} else if err != nil {
+			return n.failure("find the new version of", f, err)
+		}
+		fmt.Fprintln(s.output.Err, escapeHidden(fmt.Sprintf("the import %s is registered as version %d of subject %s",
+			f.path, f.Version, f.Subject)))
 	}
 	values, version := map[string]any{"subject": n.Subject, "id": id, "version": nil}, "a version"
-	if v, err := s.registry.FindVersion(ctx, n.Subject, loaded); err == nil { // a user may have only Write
-		values["version"], version = v.Number, fmt.Sprint("version ", v.Number)
+	if number := files[len(files)-1].Version; number != 0 {
+		values["version"], version = number, fmt.Sprint("version ", number)
 	}
 	return s.output.done(values, "%s is registered as %s of subject %s, with id %d", n.File, version, n.Subject, id)
 }
 
 // Check tests a schema against a subject's versions, at the subject's compatibility level.
 func (s *Subjects) Check(ctx context.Context, n NewSchema) error {
-	loaded, err := s.load(ctx, n)
+	files, err := s.load(ctx, n)
+	if err == nil {
+		err = s.checkFiles(ctx, n, files)
+	}
 	if err != nil {
 		return err
 	}
-	_, err = s.registry.GetVersion(ctx, n.Subject, "latest")
-	isNew := remote.IsUnknownSubject(err)
-	reasons, err := s.registry.Explain(ctx, n.Subject, loaded)
-	switch {
-	case err != nil && !(isNew && remote.IsUnknownSubject(err)):
-		return n.failure("check", err)
-	case len(reasons) > 0:
-		return s.printIncompatible(n, reasons)
-	case isNew:
+	if _, err = s.registry.GetVersion(ctx, n.Subject, "latest"); remote.IsUnknownSubject(err) {
 		s.output.warn("subject %s does not exist, so there is no version to compare with", n.Subject)
 	}
 	return s.output.done(map[string]any{"subject": n.Subject, "compatible": true, "reasons": []string{}},
 		"%s is compatible with subject %s", n.File, n.Subject)
 }
 
-func (s *Subjects) printIncompatible(n NewSchema, reasons []string) error {
-	t := table{title: fmt.Sprintf("%s is incompatible with subject %s", n.File, n.Subject),
-		values: map[string]any{"subject": n.Subject, "compatible": false, "reasons": reasons}}
-	for _, text := range reasons {
-		if !strings.HasPrefix(text, "{oldSchema:") { // the whole text of the other version
-			t.footer += "  " + escapeHidden(text) + "\n"
+// checkFiles tests each file against its subject, and notes the versions of those that are registered.
+func (s *Subjects) checkFiles(ctx context.Context, n NewSchema, files []*schemaFile) error {
+	for _, f := range files {
+		loaded, isComplete := f.schema()
+		if isComplete && len(files) > 1 {
+			v, err := s.registry.FindVersion(ctx, f.Subject, loaded)
+			if f.Version = v.Number; err == nil {
+				continue
+			} else if !remote.IsNotFound(err) {
+				return n.failure("check", f, err)
+			}
 		}
+		var reasons []string
+		var err error
+		if isComplete {
+			reasons, err = s.registry.Explain(ctx, f.Subject, loaded)
+		} else {
+			reasons, err = s.compareHere(ctx, f)
+		}
+		if err != nil && !remote.IsUnknownSubject(err) {
+			return n.failure("check", f, err)
+		} else if len(reasons) > 0 {
+			return s.printIncompatible(f, reasons)
+		}
+	}
+	return nil
+}
+
+func (s *Subjects) printIncompatible(f *schemaFile, reasons []string) error {
+	t := table{title: fmt.Sprintf("%s is incompatible with subject %s", f.path, f.Subject),
+		values: map[string]any{"subject": f.Subject, "compatible": false, "reasons": reasons}}
+	for _, text := range explainReasons(reasons) {
+		t.footer += "  " + escapeHidden(text) + "\n"
 	}
 	return cmp.Or(s.output.print(t), ErrIncompatible)
 }
 
-func (n NewSchema) failure(verb string, err error) error {
+func (n NewSchema) failure(verb string, f *schemaFile, err error) error {
 	const invalidSchema = 42201
 	if refusal, ok := errors.AsType[*remote.Refusal](err); ok && refusal.Code == invalidSchema {
-		err = fmt.Errorf("%w\nIf it uses other schemas, register those first, and add --reference name=subject", err)
+		if imports, _ := protobuf.ListImports(f.text); len(imports) > len(f.needs) { // other registries need them all
+			err = fmt.Errorf("%w\nIf it needs its imports, register those first, and add --reference name=subject", err)
+		}
 		if n.Type == "" && strings.EqualFold(filepath.Ext(n.File), ".json") {
 			err = fmt.Errorf("%w\nIt was read as a JSON Schema. If it is Avro, add --type avro", err)
 		}
 	}
-	return fmt.Errorf("cannot %s %s for subject %s: %w", verb, n.File, n.Subject, err)
+	return fmt.Errorf("cannot %s %s for subject %s: %w", verb, f.path, f.Subject, err)
+}
+
+// Deletion selects what Delete deletes.
+type Deletion struct {
+	Subject, Version string // all versions for ""
+	Permanent        bool
+}
+
+// Delete deletes a subject or one of its versions. Unless that is permanent, records can still be decoded.
+func (s *Subjects) Delete(ctx context.Context, d Deletion) error {
+	number, _ := strconv.ParseInt(d.Version, 10, 32)
+	if d.Version != "" && number < 1 {
+		v, err := s.find(ctx, d.Subject, d.Version)
+		if err != nil {
+			return err
+		}
+		number = int64(v.Number)
+	}
+	what := "subject " + d.Subject
+	if number != 0 {
+		what = fmt.Sprintf("version %d of %s", number, what)
+	}
+	versions, err := s.registry.ListVersions(ctx, d.Subject)
+	if err != nil {
+		return fmt.Errorf("cannot delete %s: %w", what, err)
+	}
+	var numbers []int32
+	isActive := false
+	for _, v := range versions {
+		if (number == 0 || int64(v.Number) == number) && (d.Permanent || !v.Deleted) {
+			numbers, isActive = append(numbers, v.Number), isActive || !v.Deleted
+		}
+	}
+	if numbers == nil {
+		return fmt.Errorf("%s does not exist: weir schemas lists the subjects", what)
+	}
+	if isActive && !s.output.DryRun { // a permanent deletion must follow this one
+		if err := s.registry.Delete(ctx, d.Subject, int32(number), false); err != nil {
+			return fmt.Errorf("cannot delete %s: %w", what, err)
+		}
+	}
+	effect := "; existing records can still be decoded"
+	if d.Permanent {
+		effect = " permanently; records that need only these versions can no longer be decoded"
+	}
+	if d.Permanent && !s.output.DryRun {
+		if err := s.registry.Delete(ctx, d.Subject, int32(number), true); err != nil {
+			return fmt.Errorf("%s is deleted, but not permanently: %w", what, err)
+		}
+	}
+	if number == 0 {
+		what += " with " + count(len(numbers), "version")
+	}
+	return s.output.done(s.output.markDryRun(map[string]any{"deleted": d.Subject, "versions": numbers, "permanent": d.Permanent}),
+		"%s %s%s", what, s.output.did("deleted"), effect)
+}
+
+// Compatibility prints the compatibility level of a subject, after setting it unless level is "".
+func (s *Subjects) Compatibility(ctx context.Context, subject, level string) error {
+	parsed, ok := schema.ParseLevel(level)
+	if !ok && level != "" && !strings.EqualFold(level, "default") {
+		return fmt.Errorf("invalid compatibility level %q: use BACKWARD, FORWARD or FULL, each also with _TRANSITIVE, "+
+			"NONE, or default for the registry's level", level)
+	}
+	if _, err := s.registry.GetVersion(ctx, subject, "latest"); remote.IsUnknownSubject(err) {
+		s.output.warn("subject %s does not exist yet", subject)
+	}
+	if level != "" {
+		if err := s.registry.SetLevel(ctx, subject, string(parsed)); err != nil {
+			return fmt.Errorf("cannot set the compatibility level of subject %s: %w", subject, err)
+		}
+	}
+	level, isOwn, err := s.registry.Level(ctx, subject)
+	if err != nil {
+		return fmt.Errorf("cannot get the compatibility level of subject %s: %w", subject, err)
+	}
+	text := level
+	if !isOwn {
+		text += ", the registry's default"
+	}
+	return s.output.done(map[string]any{"subject": subject, "compatibility": level, "default": !isOwn},
+		"subject %s has the compatibility level %s", subject, text)
 }
