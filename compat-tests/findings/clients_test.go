@@ -37,13 +37,17 @@ func check(t *testing.T, err error) {
 
 // clients starts a client of each library.
 func clients(t *testing.T, seeds string) map[string]client {
-	python := exec.Command("python3", "testdata/mistakes.py", seeds)
-	python.Env = append(os.Environ(), "PYTHONPATH="+packages.Pip(t, packages.ConfluentKafka))
 	return map[string]client{
 		"java":       program(t, java(programs, "Mistakes", seeds)),
-		"librdkafka": program(t, python),
+		"librdkafka": librdkafka(t, seeds),
 		"franz-go":   franz(t, seeds),
 	}
+}
+
+func librdkafka(t *testing.T, seeds string) client {
+	python := exec.Command("python3", "testdata/mistakes.py", seeds)
+	python.Env = append(os.Environ(), "PYTHONPATH="+packages.Pip(t, packages.ConfluentKafka))
+	return program(t, python)
 }
 
 func java(script string, args ...string) *exec.Cmd {

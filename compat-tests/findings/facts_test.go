@@ -128,3 +128,15 @@ func TestFactsOfTenants(t *testing.T) {
 		t.Errorf("the tenant sees another's facts:\n%s", out)
 	}
 }
+
+// Of two new librdkafka consumers of a quiet topic, the list marks the one whose handler hangs, and not
+// the one that works through one partition after the other.
+func TestListMarksOnlyTheHandlerThatHangs(t *testing.T) {
+	s := newStage(t, 1, "findings.stall.ms=6000")
+	seeds := s.brokers.Seeds()
+	s.write(s.createTopic("orders", nil), 1000)
+	python := librdkafka(t, seeds)
+	python("consume", "working", "orders", "steady")
+	python("consume", "hanging", "orders", "hangs")
+	awaitOutput(t, `hanging .* uncommitted-delivery\nworking +Stable +at least \d+\n`, "groups", "-b", seeds)
+}

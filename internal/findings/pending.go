@@ -13,6 +13,8 @@ import (
 //  2. The member has committed in none of its partitions in that time. librdkafka fetches from all of
 //     them, and then hands the application one after the other.
 //  3. The leader has sent the record to the member's client.
+//  4. Without a committed offset, the record has waited for at most Times.Window. A consumer that hangs
+//     has left its group by then, so this one does not commit on purpose.
 
 // pending describes a position since its committed offset has changed, or it got a member.
 type pending struct {
@@ -61,7 +63,8 @@ func (r *Rules) addPending(l *factList, g *Group, answers map[Reader]Answer) {
 				break
 			}
 			x := &p.pending
-			if x.isProbed && x.waited >= r.patience() && answers[NewReader(m.Client, a.Partition)].DeliveredTo > x.record {
+			isOverdue := x.waited >= r.patience() && (p.committed >= 0 || x.waited <= r.times.Window)
+			if x.isProbed && isOverdue && answers[NewReader(m.Client, a.Partition)].DeliveredTo > x.record {
 				found = append(found, Finding{
 					Name: UncommittedDelivery, Group: g.ID, Topic: a.Topic,
 					Evidence: fmt.Sprintf("Offset %d of partition %d was delivered to %s, but there has been no commit for %s.",

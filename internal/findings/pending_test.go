@@ -78,6 +78,12 @@ func TestHealthyConsumersHaveNoProblem(t *testing.T) {
 			s.start(1, -1, 0)
 			watch(s, time.Hour)
 		},
+		"has not committed since long": func(s *groupScene) {
+			s.commit(-1)
+			s.start(1, -1, 0)
+			s.run(11*time.Minute, 0)
+			s.wantProblems()
+		},
 		"paused before the record": func(s *groupScene) { s.answer.DeliveredTo = 2; watch(s, time.Hour) },
 		"the successor of one that hung": func(s *groupScene) {
 			s.run(2*time.Minute, 0)

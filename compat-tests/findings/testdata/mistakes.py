@@ -13,7 +13,9 @@ MODES = {
     "slow-848": {"max.poll.interval.ms": 1500, "group.protocol": "consumer"},
     "no-commits": {"enable.auto.commit": False},
     "paused": {"enable.auto.commit": False},
+    "steady": {"auto.commit.interval.ms": 200},
 }
+HANDLING = {"hangs": None, "steady": 0.1}  # seconds for each record
 
 
 def consume(group, topic, mode, stop):
@@ -25,7 +27,8 @@ def consume(group, topic, mode, stop):
     while not stop.is_set():
         if mode == "paused":
             consumer.pause(consumer.assignment())
-        consumer.poll(0.2)
+        if consumer.poll(0.2) and mode in HANDLING:
+            stop.wait(HANDLING[mode])
         if mode.startswith("slow") and consumer.assignment():
             time.sleep(3)
     consumer.close()
