@@ -117,7 +117,7 @@ type heldPage struct {
 	Share       share
 	Rows        []heldPartition
 	Headings    []heading
-	Hidden      int
+	Pages       pager
 	Partial     bool // the user may not see all topics
 }
 
@@ -162,7 +162,7 @@ func showHeld(k *cluster, r *http.Request) (*page, error) {
 	}
 	slices.SortStableFunc(p.Rows, func(one, other heldPartition) int { return cmp.Compare(other.Size, one.Size) })
 	p.Headings = sortRows(r, "sort", p.Rows, heldColumns)
-	p.Rows, p.Hidden = firstRows(p.Rows)
+	p.Rows, p.Pages = pageOf(r, p.Rows)
 	return &page{Template: "held", Title: "Partitions of broker " + r.PathValue("broker"), Section: "brokers",
 		Data: p}, nil
 }

@@ -44,7 +44,7 @@ type groupsPage struct {
 	Sort     string
 	Rows     []groupRow
 	Headings []heading
-	Hidden   int
+	Pages    pager
 	All      int
 	Partial  bool   // the user may not see all groups
 	Missing  string // why problems may be missing, or ""
@@ -84,14 +84,14 @@ func showGroups(k *cluster, r *http.Request) (*page, error) {
 	byProgress := strings.HasSuffix(p.Sort, "lag") || strings.HasSuffix(p.Sort, "topics")
 	p.Headings = sortRows(r, "sort", p.Rows, groupColumns)
 	if !byProgress {
-		p.Rows, p.Hidden = firstRows(p.Rows)
+		p.Rows, p.Pages = pageOf(r, p.Rows)
 	}
 	if err := k.addLags(r.Context(), p.Rows, report); err != nil {
 		return nil, err
 	}
 	if byProgress {
 		p.Headings = sortRows(r, "sort", p.Rows, groupColumns)
-		p.Rows, p.Hidden = firstRows(p.Rows)
+		p.Rows, p.Pages = pageOf(r, p.Rows)
 	}
 	return &page{Template: "groups", Title: "Groups", Section: "groups", Data: p}, nil
 }

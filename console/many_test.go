@@ -32,11 +32,11 @@ func TestManyTopics(t *testing.T) {
 	s.createMany()
 	s.contains(s.get("/?search=topic-9-999", 200), "Topics 10 000", "topic-9-999")
 	s.contains(s.get("/brokers", 200), "10 000")
-	s.contains(s.get("/brokers/1/partitions", 200), "10 000 replicas", "9 500 more partitions")
+	s.contains(s.get("/brokers/1/partitions", 200), "10 000 replicas", "1 to 100 of 10 000")
 	s.contains(s.get("/move?topic=topic-5-000&partition=0", 200), "already has this assignment", "1 10 000 10 000")
 	s.pages.freeMemory()
 	before := testheap.Live()
-	s.contains(s.get("/?sort=-name", 200), "topic-9-999", "topic-9-998", "9 500 more topics match.")
+	s.contains(s.get("/?sort=-name", 200), "topic-9-999", "topic-9-998", "1 to 100 of 10 000")
 	s.contains(s.get("/brokers", 200), "10 000")
 	used := testheap.Live() - before
 	s.pages.freeMemory()

@@ -18,7 +18,7 @@ type schemasPage struct {
 	Deleted  bool // subjects without an active version are there too
 	Rows     []remote.Version
 	Headings []heading
-	Hidden   int
+	Pages    pager
 	All      int
 	Partial  bool // the user may not see all subjects
 }
@@ -60,7 +60,7 @@ func showSubjects(k *cluster, r *http.Request) (*page, error) {
 	}
 	slices.SortFunc(p.Rows, func(a, b remote.Version) int { return cmp.Compare(a.Subject, b.Subject) })
 	p.Headings = sortRows(r, "sort", p.Rows, subjectColumns)
-	p.Rows, p.Hidden = firstRows(p.Rows)
+	p.Rows, p.Pages = pageOf(r, p.Rows)
 	return shown, nil
 }
 

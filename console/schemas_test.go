@@ -170,7 +170,7 @@ func TestManySubjects(t *testing.T) {
 	}))
 	t.Cleanup(server.Close)
 	s := startWith(t, client.Properties{registryURL: server.URL})
-	s.contains(s.get("/schemas?sort=-id", 200), "topic-9999-value", "topic-9998-value", "9 500 more subjects match.")
+	s.contains(s.get("/schemas?sort=-id", 200), "topic-9999-value", "topic-9998-value", "1 to 100 of 10 000")
 	s.contains(s.get("/schemas?search=9999", 200), "topic-9999-value Avro 1 10000")
 }
 

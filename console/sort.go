@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"net/http"
 	"slices"
+	"strconv"
 	"strings"
 )
 
@@ -58,6 +59,7 @@ type heading struct {
 func sortRows[T any](r *http.Request, field string, rows []T, columns []column[T]) []heading {
 	query := r.URL.Query()
 	query.Del("done")
+	query.Del("page")
 	wanted, down := strings.CutPrefix(query.Get(field), "-")
 	headings := make([]heading, len(columns))
 	for i, c := range columns {
@@ -83,4 +85,31 @@ func sortRows[T any](r *http.Request, field string, rows []T, columns []column[T
 		headings[i] = h
 	}
 	return headings
+}
+
+// rowsPerPage is the length of a page of a list.
+const rowsPerPage = 100
+
+// pager says which rows of a list a page has, counted from 1. The links are "" at the ends.
+type pager struct {
+	From, To, All  int
+	Previous, Next string
+}
+
+// pageOf returns the page that the address asks for, or the last one if the list has become shorter.
+func pageOf[T any](r *http.Request, rows []T) ([]T, pager) {
+	query := r.URL.Query()
+	query.Del("done")
+	last := max(1, (len(rows)+rowsPerPage-1)/rowsPerPage)
+	number, _ := strconv.Atoi(query.Get("page")) // anything else is the first page
+	number = min(max(number, 1), last)
+	link := func(n int) string {
+		if n < 1 || n > last {
+			return ""
+		}
+		query.Set("page", strconv.Itoa(n))
+		return "?" + query.Encode()
+	}
+	from, to := (number-1)*rowsPerPage, min(number*rowsPerPage, len(rows))
+	return rows[from:to], pager{from + 1, to, len(rows), link(number - 1), link(number + 1)}
 }

@@ -1,6 +1,7 @@
 package console
 
 import (
+	"fmt"
 	"net/http/httptest"
 	"testing"
 )
@@ -48,5 +49,25 @@ func TestSortedPages(t *testing.T) {
 	s.contains(s.get("/topics/second/partitions?sort=-partition", 200), "11 1 1 1", "10 1 1 1")
 	for _, path := range []string{"/groups?sort=-lag", "/users?sort=name", "/acls?sort=name"} {
 		s.get(path, 200)
+	}
+}
+
+func TestListsHavePages(t *testing.T) {
+	s := start(t)
+	var names []string
+	for i := range 2*rowsPerPage + 1 {
+		names = append(names, fmt.Sprintf("t%03d", i))
+	}
+	if _, err := s.admin.CreateTopics(t.Context(), 1, 1, nil, append(names, "other")...); err != nil {
+		t.Fatal(err)
+	}
+	const list = "/?search=t0&sort=-name"
+	s.lacks(s.source(list, 200), "Pages of the list")
+	second := s.source("/?page=2&sort=-name", 200)
+	s.contains(second, `href="?sort=name"`, ">t100<", ">t001<", "101 to 200 of 202", `rel="prev" href="?page=1&amp;sort=-name"`,
+		`rel="next" href="?page=3&amp;sort=-name"`)
+	s.lacks(second, ">t101<", ">t000<")
+	for page, want := range map[string]string{"9": "201 to 202 of 202 Previous", "-1": "1 to 100 of 202 Next", "x": "1 to 100 of 202 Next"} {
+		s.contains(s.get("/?page="+page, 200), want)
 	}
 }

@@ -9,7 +9,7 @@ import (
 	"weir/client"
 )
 
-// listLength is how many topics or groups a page lists. The search finds the others.
+// listLength is how many rows a list without pages has.
 const listLength = 500
 
 type topicsPage struct {
@@ -17,7 +17,7 @@ type topicsPage struct {
 	Sort     string
 	Rows     []topicRow
 	Headings []heading
-	Hidden   int // rows that did not fit
+	Pages    pager
 	All      int
 	Partial  bool // the user may not see all topics
 	Now      *overview
@@ -65,7 +65,7 @@ func (s *Console) topics(k *cluster, r *http.Request) (*page, error) {
 	}
 	p.Sort = r.URL.Query().Get("sort")
 	p.Headings = sortRows(r, "sort", p.Rows, topicColumns)
-	p.Rows, p.Hidden = firstRows(p.Rows)
+	p.Rows, p.Pages = pageOf(r, p.Rows)
 	if totals := now.Nodes.Totals; totals != nil {
 		p.Partial = now.Nodes.Partitions < totals.Partitions
 	} else if p.All == 0 || !refreshes(r) { // a refresh keeps the note below a list

@@ -15,6 +15,8 @@ import (
 
 	"github.com/chromedp/cdproto/emulation"
 	"github.com/chromedp/chromedp"
+
+	"weir-compat/internal/packages"
 )
 
 // patience is how long a browser on a busy machine may need for a page.
@@ -180,6 +182,7 @@ func (b *browser) everyLook(page string) {
 			name := fmt.Sprintf("%s %s %d", page, theme, width)
 			b.look(theme, width, 844)
 			b.fits(name)
+			b.isAccessible(name)
 			b.keep(name)
 		}
 	}
@@ -191,6 +194,27 @@ func (b *browser) fits(what string) {
 	if wide := b.eval(`document.documentElement.scrollWidth > innerWidth ? "cut off" : [...document.querySelectorAll("main h1, main label, main .button, main td")]
 		.filter(e => e.offsetParent && !e.closest(".scroll") && e.getBoundingClientRect().right > innerWidth + 1).map(e => e.innerText).join("; ")`); wide != "" {
 		b.Errorf("%s: too wide: %s", what, wide)
+	}
+}
+
+// isAccessible checks the page with all default rules of axe-core, which needs scripts.
+func (b *browser) isAccessible(what string) {
+	b.Helper()
+	if b.eval(`matchMedia("(scripting: none)").matches`) == "true" {
+		return
+	}
+	if b.eval(`typeof axe`) == "undefined" {
+		source, err := os.ReadFile(filepath.Join(packages.NPM(b.TB, "axe-core@4.14.1"), "axe-core", "axe.min.js"))
+		if err != nil {
+			b.Fatal(err)
+		}
+		b.eval(string(source) + ";0")
+	}
+	b.eval(`window.violations = null; axe.run({resultTypes: ["violations"], preload: false}).then(
+		r => r.violations.map(v => v.id + ": " + v.nodes[0].html).join("; "), String).then(text => { violations = text; }); 0`)
+	b.until("axe-core has finished", func() bool { return b.eval(`violations !== null`) == "true" })
+	if found := b.eval(`violations`); found != "" {
+		b.Errorf("%s: axe-core: %s", what, found)
 	}
 }
 

@@ -34,6 +34,13 @@ func TestSchemas(t *testing.T) {
 	b.changeSchema()
 	b.writeWithSchema(clients)
 	b.deleteSchemas()
+
+	b.visit("/subject/new")
+	b.fill("Check", "subject", "p", "type", "PROTOBUF", "schema", `syntax = "proto3"; message A { string id = 1; }`)
+	b.fill("Register")
+	b.sees("The schema was registered.")
+	b.equals(`[...document.querySelectorAll(".whole span")].map(e => e.className + " " + e.innerText).join()`,
+		`member syntax,string "proto3",member message,literal 1`)
 }
 
 // changeSchema registers a second version, after one that does not fit.
@@ -52,6 +59,7 @@ func (b *browser) changeSchema() {
 	b.everyLook("new version")
 	b.fill("Register")
 	b.sees("Version 2")
+	b.equals(`document.querySelector(".whole .member").innerText`, `"type"`)
 	b.everyLook("subject")
 	b.fill("Show the differences", "against", "1")
 	b.sees("From version 1 to version 2")

@@ -1,6 +1,6 @@
 "use strict";
 // The pages work without this script. It shows times in the browser's time zone, refreshes what is
-// live, and lets "/" move to the search field.
+// live, filters lists while the reader types, and lets "/" move to the search field.
 
 const two = n => String(n).padStart(2, "0");
 
@@ -74,18 +74,19 @@ function openEvents(url, status, show) {
 }
 
 // refresh loads the page again and takes over the part that changes.
-async function refresh(area) {
+async function refresh(area, marksNew = true) {
+  const query = location.search;
   const answer = await fetch(location.href, {headers: {"X-Refresh": "1"}, signal: AbortSignal.timeout(20000)});
   const page = new DOMParser().parseFromString(await answer.text(), "text/html");
   const next = page.getElementById(area.id);
   if (!next && isDenied(answer)) return location.replace(location.href.split("#")[0]);
   if (!next) throw new Error("the response is another page");
-  if (isReading(area)) return;
+  if (isReading(area) || query !== location.search) return; // the reader has typed since
   const known = new Set(Array.from(area.querySelectorAll("[data-id]"), e => e.dataset.id));
   const focused = area.contains(document.activeElement) && document.activeElement.getAttribute("href");
   const focusedRow = area.querySelector(".expand:focus")?.closest("tr").dataset.id, scrolled = area.querySelector(".scroll")?.scrollLeft;
   localTimes(next);
-  for (const e of next.querySelectorAll("[data-id]")) e.classList.toggle("fresh", !known.has(e.dataset.id));
+  for (const e of next.querySelectorAll("[data-id]")) e.classList.toggle("fresh", marksNew && !known.has(e.dataset.id));
   area.replaceChildren(...next.childNodes);
   if (scrolled) area.querySelector(".scroll")?.scrollTo(scrolled, 0);
   if (focusedRow) area.querySelector(`[data-id="${focusedRow}"] .expand`)?.focus({preventScroll: true});
@@ -123,6 +124,21 @@ async function keepFresh(area) {
     }
   }
 }
+
+// filterWhileTyping shows what sending a search form would, without leaving its field.
+function filterWhileTyping(form) {
+  const area = document.getElementById(form.dataset.filters);
+  let timer;
+  form.addEventListener("input", () => {
+    clearTimeout(timer);
+    timer = setTimeout(() => {
+      history.replaceState(null, "", "?" + new URLSearchParams(new FormData(form)));
+      refresh(area, false).then(() => markStale(area, false), () => markStale(area, true));
+    }, 150);
+  });
+  form.addEventListener("submit", () => clearTimeout(timer));
+}
+document.querySelectorAll("[data-filters]").forEach(filterWhileTyping);
 
 // searchOn goes on with a search that has found nothing yet, until it finds something, reaches the
 // end, or the reader follows the link to stop it.
@@ -196,17 +212,21 @@ addEventListener("keydown", e => {
   if (field) { e.preventDefault(); field.focus(); field.select(); }
 });
 
-// highlight colors JSON. It does not parse it, which would round large numbers.
-function highlight(element) {
+// highlight colors the tokens of a text, by the names of a pattern's groups. It does not parse JSON,
+// which would round large numbers.
+function highlight(element, pattern) {
   const text = element.textContent, out = document.createDocumentFragment();
+  if (text.length > 1e6) return; // the browser would stall
   let at = 0;
-  for (const token of text.matchAll(/("(?:[^"\\]|\\.)*"?)(:)?|-?\d[\d.eE+-]*|true|false|null/g)) {
-    const word = token[1] ?? token[0];
-    out.append(text.slice(at, token.index), make("span", token[2] ? "member" : token[1] ? "string" : "literal", word));
-    at = token.index + word.length;
+  for (const token of text.matchAll(pattern)) {
+    const kind = Object.keys(token.groups).find(name => token.groups[name]);
+    out.append(text.slice(at, token.index), make("span", kind, token[0]));
+    at = token.index + token[0].length;
   }
   element.replaceChildren(out, text.slice(at));
 }
+const jsonTokens = /(?<member>"(?:[^"\\]|\\.)*"(?=:))|(?<string>"(?:[^"\\]|\\.)*"?)|(?<literal>-?\d[\d.eE+-]*|true|false|null)/g;
+const protoTokens = /(?<described>\/\/.*|\/\*[^]*?(?:\*\/|$))|(?<string>"(?:[^"\\\n]|\\.)*"?|'(?:[^'\\\n]|\\.)*'?)|\b(?<member>syntax|edition|package|import|option|message|enum|oneof|map|repeated|optional|required|reserved|extend|service|rpc|returns)\b|\b(?<literal>\d\w*|true|false)\b/g;
 
 // copy reports whether it has put the text of an element on the clipboard.
 async function copy(element) {
@@ -219,9 +239,10 @@ async function copy(element) {
   }
 }
 
-// decorate adds colors and copy buttons to a record.
+// decorate adds colors and copy buttons to a record or a schema.
 function decorate(record) {
-  record.querySelectorAll(".json bdi").forEach(highlight);
+  record.querySelectorAll(".json bdi").forEach(text => highlight(text, jsonTokens));
+  record.querySelectorAll(".proto bdi").forEach(text => highlight(text, protoTokens));
   for (const text of record.querySelectorAll(".exact")) {
     const button = make("button", "copy", "Copy");
     button.addEventListener("click", async () => { button.textContent = await copy(text) ? "Copied" : "Press Ctrl+C"; });
