@@ -50,7 +50,7 @@ func TestChangeTopics(t *testing.T) {
 	s.contains(s.post("/create", 200, "name", "a", "partitions", "2", "settings", "retention.ms=5000\r\n"),
 		"The topic was created.", "No records yet")
 	s.contains(s.post("/create", 422, "name", "a"), "already exists")
-	s.contains(s.get("/topics/a/settings", 200), "This topic overrides 1 config", "retention.ms", "5000", "this topic")
+	s.contains(s.get("/topics/a/settings", 200), "This topic overrides 1 config", "retention.ms", "5000", "topic config")
 
 	s.contains(s.post("/topics/a/settings", 200, "name", "cleanup.policy", "value", "compact"),
 		"The config was changed.", "This topic overrides 2 configs")
@@ -162,13 +162,13 @@ func TestPreviewOffsets(t *testing.T) {
 	}
 	s.contains(s.get("/group/offsets?id=g&to=start", 200), "The group will read 3 records again.",
 		"a 0 none 0 is set for the first time", "a 1 3 0 reads 3 records again", "a 2 none 0")
-	s.contains(s.get("/group?id=g", 200), "Lag 1") // nothing has changed yet
+	s.contains(s.get("/group?id=g", 200), "Lag at least 1 ") // nothing has changed yet
 	s.contains(s.get("/group/offsets?id=g&to=end", 200), "The group will skip 1 record.", "a 1 3 4 skips 1 record")
 	s.contains(s.get("/group/offsets?id=g&to=time&at=noon", 422), "Enter a time", "Preview")
 	s.get("/group/offsets?id=other&to=end", 404)
 	s.contains(s.post("/group?id=g", 422, "offset", "a/x/1"), "a/x/1 is not")
 
-	s.contains(s.post("/group?id=g", 200, "offset", "a/2/1"), "The offsets were reset.", "Lag 4")
+	s.contains(s.post("/group?id=g", 200, "offset", "a/2/1"), "The offsets were reset.", "Lag at least 4 ")
 	s.contains(s.post("/group?id=g", 200, "to", "end"), "The offsets were reset.", "Lag 0")
 	committed, err := s.admin.FetchOffsets(t.Context(), "g")
 	if err != nil || len(committed["a"]) != 3 {

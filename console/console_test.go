@@ -215,7 +215,7 @@ func TestPages(t *testing.T) {
 		t.Fatal(err)
 	}
 	s.contains(s.get("/groups", 200), "billing/<b>", "Empty", "1", "orders")
-	s.contains(s.get("/group?id=billing%2F%3Cb%3E", 200), "billing/<b>", "Lag 1", "orders",
+	s.contains(s.get("/group?id=billing%2F%3Cb%3E", 200), "billing/<b>", "Lag at least 1 ", "orders",
 		"The group has no active members")
 	s.contains(s.get("/", 200), "orders", "3", "__consumer_offsets", "internal")
 	s.contains(s.get("/topics/__consumer_offsets", 200), `{"group":"billing/<b>","topic":"orders","partition":0}`,

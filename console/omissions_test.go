@@ -105,7 +105,7 @@ func TestGroupWithoutCommits(t *testing.T) {
 	}
 	s.contains(s.get("/group?id=g", 200), "Lag at least 1", "No offset is committed for 1 partition with 1 record.",
 		"t 1 none 1 unknown")
-	s.contains(s.get("/groups", 200), "g Stable unknown t")
+	s.contains(s.get("/groups", 200), "g Stable at least 1 at most 2 t")
 	s.contains(s.get("/topics/t/usage", 200), "g Stable 2 at least 1")
 	s.awaitText("/", "at least 1")
 }

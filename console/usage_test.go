@@ -34,7 +34,7 @@ func TestUsage(t *testing.T) {
 		t.Fatal(err)
 	}
 	page := s.get("/topics/orders/usage?sort=-lag&producers=last", 200)
-	s.contains(page, "billing Empty 1 ", "shop<b>", "Records 2", "retention.ms is 7 days.",
+	s.contains(page, "billing Empty 2 unknown", "shop<b>", "Records 2", "retention.ms is 7 days.",
 		"The newest 1 record consists of 85 % values, 15 % keys and 0 % headers.", "has 20 B.", "ada 1 20 B")
 	s.lacks(page, "open transaction")
 }

@@ -76,7 +76,7 @@ func (s *Session) Groups(ctx context.Context) error {
 			r.Err = groupLag.Doubt()
 		}
 		if r.Err != "" {
-			s.warn("the lag of group %s is unknown: %s", g.ID, r.Err)
+			s.warn("the exact lag of group %s is unknown: %s", g.ID, r.Err)
 		}
 		rows = append(rows, r)
 		t.addRow(r.Problem, r.Name, r.State, client.FormatLag(r.Lag, groupLag.IsExact(), offsetText))
