@@ -49,3 +49,26 @@ func (t *Tracker) isReconnecting(client string, since time.Time) bool {
 	}
 	return !f.isLasting
 }
+
+// Stopping records that a broker is about to close its connections. Their consumers may still be running, also
+// those that are not members of a group.
+func (t *Tracker) Stopping(broker int32) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for c := range t.conns {
+		if c.broker == broker && c.isOpen() {
+			for _, p := range c.positions {
+				p.isCut = true
+			}
+		}
+	}
+}
+
+// awaitsConsumer reports at a reset whether a position's consumer may not have reconnected since its broker
+// stopped. A reset starts that broker, so the consumer has lookupWithin from the first one.
+func (p *position) awaitsConsumer(now time.Time) bool {
+	if p.isCut && p.firstReset.IsZero() {
+		p.firstReset = now
+	}
+	return p.isCut && now.Sub(p.firstReset) < lookupWithin
+}

@@ -73,7 +73,7 @@ func (t *Tracker) Committed(c *Conn, group string, id Partition, offset int64, n
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	isRebalancing := t.survivors[c.member] && offset < 0 && now.Sub(c.joined) < lookupWithin
-	t.recentOf(c, id).ask(asked{groupOf(group), offset, now, c.member != 0, isRebalancing})
+	t.recentOf(c, id).ask(asked{groupOf(group), offset, now, c.member, c.member != 0, isRebalancing})
 	if c.member != 0 {
 		t.startAt(committer{c.member, id}, offset)
 	}

@@ -13,15 +13,17 @@ const maxReaders = 256
 
 // position is where a connection continues in a partition.
 type position struct {
-	conn      *Conn
-	low, high int64 // the offset of its last Fetch, and how far the response may have taken it
-	fetched   int64 // the generation of its last Fetch that was not stale
-	isStale   bool
-	told      time.Time // when it got OFFSET_OUT_OF_RANGE, until the lookup that follows
-	rejected  time.Time // the same, until it fetches the new log
-	allowed   int64     // an offset of the new log that its consumer has looked up
-	use       use
-	before    oldUse // at the last reset that it has noticed, or has yet to notice
+	conn       *Conn
+	low, high  int64 // the offset of its last Fetch, and how far the response may have taken it
+	fetched    int64 // the generation of its last Fetch that was not stale
+	isStale    bool
+	told       time.Time // when it got OFFSET_OUT_OF_RANGE, until the lookup that follows
+	rejected   time.Time // the same, until it fetches the new log
+	allowed    int64     // an offset of the new log that its consumer has looked up
+	use        use
+	isCut      bool      // its broker has stopped, and its consumer has not continued on another connection
+	firstReset time.Time // since then
+	before     oldUse    // at the last reset that it has noticed, or has yet to notice
 }
 
 func (p *position) covers(offset int64) bool { return p.isStale && p.low <= offset && offset <= p.high }
@@ -51,6 +53,15 @@ func (r *reader) continues(c *Conn, id Partition, offset int64) bool {
 		return !p.isStale && p.low <= offset && offset <= p.high &&
 			(p == own || p.conn.broker != c.broker || own == nil && !p.conn.isOpen())
 	})
+}
+
+// takeUnfetched reports once that a consumer starts at the offset that its group had before the reset.
+func (r *reader) takeUnfetched(offset int64) bool {
+	if offset == 0 || offset != r.unfetched || offset == r.lookedUp {
+		return false
+	}
+	r.unfetched = 0
+	return true
 }
 
 func (h *history) markStale(p *position) {
@@ -85,6 +96,10 @@ func (t *Tracker) Fetch(c *Conn, id Partition, offset int64, now time.Time) (isS
 		}
 	} else if mayBeStale && !p.covers(offset) && offset != p.allowed { // it may have returned to a former leader
 		h.inherit(p, id, offset)
+	}
+	if mayBeStale && h.reader(c.client).takeUnfetched(offset) && !p.covers(offset) {
+		p.low, p.high = offset, offset
+		h.markStale(p)
 	}
 	if mayBeStale && offset > h.Unchanged && offset != p.allowed && p.covers(offset) {
 		p.told, p.rejected = now, now

@@ -28,6 +28,7 @@ type Reset struct {
 	Logs        map[Partition]Log // the partitions that existed before it, or that it has created
 	Members     []Member          // those that have survived it
 	Assignments []Assignment
+	At          time.Time
 	// A client that a fault has hit since this time may be reconnecting.
 	FaultsSince time.Time
 	// The lowest leader epoch of a new partition, before and after it. Epochs below NewFloor belong to old logs.
@@ -76,8 +77,9 @@ type reader struct {
 	lookedUp  int64 // the last offset that a lookup has returned
 
 	// At the reset:
-	open   int             // connections with a position
-	groups map[string]bool // in which a member read the partition
+	unfetched int64           // a group's offset that a member had just asked for, or 0
+	open      int             // connections with a position
+	groups    map[string]bool // in which a member read the partition
 }
 
 func (r *reader) isReconnecting() bool { return r.open < len(r.groups) }
@@ -198,11 +200,16 @@ func (t *Tracker) End(r *Reset) {
 			t.extend(id, p.high)
 		}
 	}
-	for _, x := range t.recent {
+	t.countConsumers(r.Members)
+	t.markPositions(r)
+	for key, x := range t.recent {
+		for _, a := range x.asked {
+			if h := t.logs[key.Partition]; h != nil && a.offset > h.Unchanged && t.survivors[a.member] && r.At.Sub(a.at) < lookupWithin {
+				h.reader(key.client).unfetched = a.offset
+			}
+		}
 		x.asked = nil
 	}
-	t.countConsumers(r.Members)
-	t.markPositions(r.FaultsSince)
 	t.markAssignments(r.Assignments)
 }
 
@@ -242,14 +249,14 @@ func (t *Tracker) countConsumers(members []Member) {
 	}
 }
 
-// markPositions skips closed connections, unless a member that reads the partition has no open one, or a fault
-// has hit their client. Otherwise the next test's consumer would inherit the position of one that has ended.
-func (t *Tracker) markPositions(faultsSince time.Time) {
+// markPositions skips closed connections, unless a member that reads the partition has no open one, a fault
+// has hit their client, or their broker has stopped. Otherwise the next test's consumer would inherit the position of one that has ended.
+func (t *Tracker) markPositions(r *Reset) {
 	t.closed = 0
 	for c := range t.conns {
-		mayContinue := c.isOpen() || t.isReconnecting(c.client, faultsSince)
+		mayContinue := c.isOpen() || t.isReconnecting(c.client, r.FaultsSince)
 		for id, p := range c.positions {
-			if h := t.logs[id]; p.high > h.Unchanged && (mayContinue || h.reader(c.client).isReconnecting()) {
+			if h := t.logs[id]; p.high > h.Unchanged && (p.awaitsConsumer(r.At) || mayContinue || h.reader(c.client).isReconnecting()) {
 				if !p.isStale {
 					p.before = oldUse{p.use, p.high}
 				}

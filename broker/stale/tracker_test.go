@@ -28,7 +28,7 @@ func play(t *testing.T, story string) {
 		if words[0] == "reset" {
 			resets++
 			tracker.Begin()
-			tracker.End(&Reset{Logs: logs, Members: members, OldFloor: resets - 1, NewFloor: resets})
+			tracker.End(&Reset{At: now, Logs: logs, Members: members, OldFloor: resets - 1, NewFloor: resets})
 			logs = map[Partition]Log{id: {OldEnd: 9}}
 			continue
 		}
@@ -66,6 +66,9 @@ func play(t *testing.T, story string) {
 			tracker.Committed(c, cmp.Or(member, "g"), id, n[0], now)
 		case "fault":
 			tracker.Faulted(name[:1], false, now)
+		case "stop": // its broker
+			tracker.Stopping(c.broker)
+			tracker.Closed(c)
 		case "close":
 			tracker.Closed(c)
 		default:
@@ -93,19 +96,24 @@ func TestStories(t *testing.T) {
 		"successor at a commit":    "a1 fetch 0 3; reset; a1 close; a2 committed 3; a3 fetch 3",
 		"first reset":              "reset; untracked fetch 3!; untracked fetch 0",
 
-		"restart":                       member + "a0 close; a1 close; reset; reset; a2 commit:m 3!; a3 fetch 3!",
-		"ended namesake of a member":    member + "a1 fetch 3; a2 fetch 1 3; a2 close; reset; a3 fetch 1",
-		"member of another topic":       "a0 join:m; a1 fetch 1 3; a1 close; reset; a2 fetch 1",
-		"leader moves":                  "a1 fetch 0 3; reset; a2' fetch 3!",
-		"leader moves back":             "a1 fetch 0 3; a2' fetch 3; reset; a2' fetch 0 3; a1 fetch 3",
-		"returns to a former leader":    "a1 fetch 0 3; a2' fetch 3 5; reset; a1 fetch 5!; a1 fetch 0",
-		"goes back in time":             "a1 fetch 0 3; reset; a2 time 2; a1 fetch 3!; b1 time 2; a2 latest 5!; a2 time 2!; a1 fetch 0; a2 time 2",
-		"reconnect in the new log":      "a1 fetch 0 3; reset; a1 close; a2 fetch 0 5; a2 close; a3 fetch 2",
-		"namesake has read the new log": "a1 fetch 0 3; reset; a2 fetch 0 3; a2 close; a1 fetch 3!",
-		"old epoch":                     "reset; a1 fenced 3 0; a1 fetch 3!",
-		"metadata is behind":            "reset; a1 fetch 0 3; a1 fenced 3 0; a1 fetch 3; a1 close; a2 fenced 3 0; a2 fetch 3",
-		"first lookup of a connection":  member + "reset; a1 fetch 3!; a2 latest 5!",
-		"namesake asks for the end":     "a1 latest 0; a2 latest 0; a1 fetch 0 3; reset; a1 fetch 3!; a2 latest 5; a1 latest 5!",
+		"restart":                          member + "a0 close; a1 close; reset; reset; a2 commit:m 3!; a3 fetch 3!",
+		"ended namesake of a member":       member + "a1 fetch 3; a2 fetch 1 3; a2 close; reset; a3 fetch 1",
+		"member of another topic":          "a0 join:m; a1 fetch 1 3; a1 close; reset; a2 fetch 1",
+		"leader moves":                     "a1 fetch 0 3; reset; a2' fetch 3!",
+		"leader moves back":                "a1 fetch 0 3; a2' fetch 3; reset; a2' fetch 0 3; a1 fetch 3",
+		"returns to a former leader":       "a1 fetch 0 3; a2' fetch 3 5; reset; a1 fetch 5!; a1 fetch 0",
+		"broker has stopped":               "a1 fetch 0 3; a1 stop; reset; pause; reset; a2 fetch 3!",
+		"ended after its broker's restart": "a1 fetch 0 3; a1 stop; a2 fetch 3; a2 close; reset; a3 fetch 3",
+		"never returns to its broker":      "a1 fetch 0 3; a1 stop; reset; pause; pause; pause; pause; pause; reset; a2 fetch 3",
+		"committed offset is not fetched":  member + "a1 fetch 3; a0 committed 1; reset; a1 fetch 1!; a1 fetch 1!; a1 fetch 0",
+		"new committed offset is the same": member + "a1 fetch 3; a0 committed 1; reset; a0 committed 1; a1 fetch 1",
+		"goes back in time":                "a1 fetch 0 3; reset; a2 time 2; a1 fetch 3!; b1 time 2; a2 latest 5!; a2 time 2!; a1 fetch 0; a2 time 2",
+		"reconnect in the new log":         "a1 fetch 0 3; reset; a1 close; a2 fetch 0 5; a2 close; a3 fetch 2",
+		"namesake has read the new log":    "a1 fetch 0 3; reset; a2 fetch 0 3; a2 close; a1 fetch 3!",
+		"old epoch":                        "reset; a1 fenced 3 0; a1 fetch 3!",
+		"metadata is behind":               "reset; a1 fetch 0 3; a1 fenced 3 0; a1 fetch 3; a1 close; a2 fenced 3 0; a2 fetch 3",
+		"first lookup of a connection":     member + "reset; a1 fetch 3!; a2 latest 5!",
+		"namesake asks for the end":        "a1 latest 0; a2 latest 0; a1 fetch 0 3; reset; a1 fetch 3!; a2 latest 5; a1 latest 5!",
 
 		"administrator beside a member":     member + "a2 commit 2; reset; a2 commit 2; a3 commit 2",
 		"administrator after a consumer":    "a1 fetch 0 3; a1 fetch 3; a2 commit 2; reset; a1 close; a2 commit 2",

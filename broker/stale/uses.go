@@ -54,7 +54,8 @@ type asked struct {
 	group     group
 	offset    int64
 	at        time.Time
-	willStart bool // it is a member, or has listed offsets since, as a consumer does if the group has no offset
+	member    member // 0 if another client has asked
+	willStart bool   // it is a member, or has listed offsets since, as a consumer does if the group has no offset
 	// A member from before the reset has just rejoined, and the reset has removed its offset.
 	isRebalancing bool
 }
@@ -97,7 +98,7 @@ func (r *recent) list(offset int64, isLatest bool, now time.Time) (replacesRemov
 func (r *recent) add(p *position, offset int64) {
 	for _, left := range r.positions {
 		if offset > 0 && offset != r.listed && left.low <= offset && offset <= left.high && p.conn.succeeds(left.conn) {
-			p.use = left.use
+			p.use, left.isCut = left.use, false
 		}
 	}
 	r.positions = appendRecent(r.positions, p, func(other *position) bool { return other.conn.isClosed })

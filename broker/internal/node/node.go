@@ -189,6 +189,7 @@ func (n *Node) Crash() {
 	n.Abandon()
 	n.hasCrashed.Store(true)
 	n.serving.closeListeners()
+	n.keepPositions()
 	n.serving.server.CloseConnections()
 }
 
@@ -213,6 +214,7 @@ func (n *Node) stop() error {
 		registration.Stop()
 	}
 	n.serving.closeListeners()
+	n.keepPositions()
 	n.end()
 	n.serving.disconnect()
 	metadataErr := errors.Join(n.cluster.rememberRollback(n.Fault()), n.cluster.close())

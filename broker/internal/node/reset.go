@@ -130,7 +130,8 @@ func (n *Node) resetGroups(ctx context.Context, all []*Node, allMembers bool) er
 		}
 		connected = api.ConnectedMembers(servers)
 	}
-	done.FaultsSince = n.serving.api.Now().Add(-group.ReconnectMs * time.Millisecond)
+	done.At = n.serving.api.Now()
+	done.FaultsSince = done.At.Add(-group.ReconnectMs * time.Millisecond)
 	wasCut := func(groupID, member string) bool {
 		return n.cfg.Stale.IsReconnecting(groupID, member, done.FaultsSince)
 	}
@@ -153,6 +154,13 @@ func (n *Node) resetGroups(ctx context.Context, all []*Node, allMembers bool) er
 		x.serving.api.Observer.Reset()
 	}
 	return nil
+}
+
+// keepPositions lets the next reset recognize the consumers whose connections this node is about to close.
+func (n *Node) keepPositions() {
+	if n.cfg.Stale.IsEnabled() && n.serving.api != nil {
+		n.cfg.Stale.Stopping(n.serving.api.NodeID)
+	}
 }
 
 // requireAllNodes returns an error if the cluster of the broker has other nodes than these.
