@@ -99,6 +99,9 @@ func (s *suite) withoutBuffered(received []clients.Record) (records []clients.Re
 		partitions[r.Partition] = append(earlier, r)
 	}
 	for _, partition := range slices.Sorted(maps.Keys(partitions)) {
+		if s.client.Share { // as in Kafka, a released record comes after later ones
+			slices.SortStableFunc(partitions[partition], func(a, b clients.Record) int { return cmp.Compare(a.Offset, b.Offset) })
+		}
 		if partition < probePartitions || slices.ContainsFunc(partitions[partition], s.isOwn) {
 			records = append(records, partitions[partition]...)
 		}
