@@ -76,6 +76,20 @@ func TestReadableRecords(t *testing.T) {
 	}
 }
 
+func TestReadableNumbers(t *testing.T) {
+	t.Parallel()
+	c := Control(t, Start(t))
+	_, err := c.API.WriteJSON(t.Context(), control.Writing{Topic: "counts",
+		Records: []json.RawMessage{[]byte(`{"key": 20000000, "keyFormat": "long", "value": 7, "valueFormat": "int"}`)}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	r := c.Read(Query{Topic: "counts", Form: "readable"})[0]
+	if got := fmt.Sprintf("%x=%x %s=%s", r.Key, r.Value, r.ReadableKey, r.ReadableValue); got != "0000000001312d00=00000007 20000000=7" {
+		t.Errorf("got %s", got)
+	}
+}
+
 func TestReadableRecordsNeedRegistry(t *testing.T) {
 	t.Parallel()
 	_, err := Control(t, Start(t)).API.WriteJSON(t.Context(), control.Writing{Topic: "orders", Form: "readable",

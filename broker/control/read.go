@@ -26,7 +26,7 @@ type Record struct {
 	Value     []byte   `json:"value_base64"`
 	Headers   []Header `json:"headers"`
 
-	// With Query.Form, the JSON of a key or value that has a schema. Otherwise they are nil.
+	// With Query.Form, the JSON of a key or value that has a schema or is a binary integer. Otherwise they are nil.
 	ReadableKey   json.RawMessage `json:"key,omitempty"`
 	ReadableValue json.RawMessage `json:"value,omitempty"`
 }

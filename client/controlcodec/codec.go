@@ -1,5 +1,3 @@
-// Package controlcodec gives the control API the codec of the commands. It is separate because a broker
-// does not link their Kafka library.
 package controlcodec
 
 import (
@@ -53,8 +51,8 @@ func (c *codec) Decode(ctx context.Context, r *control.Record) error {
 	for _, h := range r.Headers {
 		from.Headers = append(from.Headers, kgo.RecordHeader(h))
 	}
-	key, _ := c.Codec.Decode(ctx, &from, records.Key) // a binary key can look like a schema id
-	value, err := c.Codec.Decode(ctx, &from, records.Value)
+	key, _ := c.Codec.DecodeOrGuess(ctx, &from, records.Key) // a binary key can look like a schema id
+	value, err := c.Codec.DecodeOrGuess(ctx, &from, records.Value)
 	if errors.Is(err, records.ErrNoRegistry) {
 		return errNoRegistry
 	}

@@ -161,7 +161,7 @@ func (im *importer) findFile(name string, from *schemaFile) (string, error) {
 	}
 	for _, dir := range dirs {
 		file := filepath.Join(dir, filepath.FromSlash(name))
-		if info, err := os.Stat(file); err == nil && info.Mode().IsRegular() {
+		if info, err := os.Stat(file); err == nil && info.Mode().IsRegular() { // any error: a missing import is reported
 			return file, nil
 		}
 	}
