@@ -98,7 +98,7 @@ func (x *injection) fire() error {
 	defer x.call.park()()
 	disconnects := x.fault.Fire(x.ctx)
 	if x.s.Stale.IsEnabled() && x.ctx.Err() == nil && (disconnects || x.fault.Code != protocol.None && x.call.Header.Key != int16(kmsg.Produce)) {
-		x.s.Stale.Faulted(x.request.ClientID, x.fault.IsLasting(), x.s.Now())
+		x.s.Stale.Faulted(x.request.ClientID, x.fault.MayPreventLeaving(), x.s.Now())
 	}
 	if disconnects {
 		return cmp.Or(x.ctx.Err(), ErrInjected)

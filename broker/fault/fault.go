@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"iter"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -97,8 +98,14 @@ func (f *Fault) Fire(ctx context.Context) (disconnect bool) {
 	}
 }
 
-// IsLasting reports whether the fault stays until it is removed.
-func (f *Fault) IsLasting() bool { return f.spec.Times == Always }
+// MayPreventLeaving reports whether the fault can keep a consumer that closes from leaving its group: it
+// stays until it is removed, and does not only hit fetches and commits.
+func (f *Fault) MayPreventLeaving() bool {
+	isOther := func(key string) bool {
+		return !slices.Contains([]string{"Fetch", "ShareFetch", "OffsetCommit", "ShareAcknowledge"}, key)
+	}
+	return f.spec.Times == Always && (len(f.spec.Keys) == 0 || slices.ContainsFunc(f.spec.Keys, isOther))
+}
 
 // IsRemoved reports whether the fault was removed from its Set.
 func (f *Fault) IsRemoved() bool {

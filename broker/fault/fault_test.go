@@ -183,3 +183,20 @@ func TestSkipAndCount(t *testing.T) {
 		t.Errorf("got %v and %v, want 6 hits each", first, last)
 	}
 }
+
+// sarama has one connection for each broker, so a fault on its fetches leaves a running member without any.
+func TestMayPreventLeaving(t *testing.T) {
+	for _, x := range []struct {
+		spec Spec
+		want bool
+	}{
+		{Spec{Times: Always}, true},
+		{Spec{Times: Always, Keys: []string{"Fetch", "LeaveGroup"}}, true},
+		{Spec{Times: Always, Keys: []string{"Fetch", "OffsetCommit"}}, false},
+		{Spec{Times: 1}, false},
+	} {
+		if got := (&Fault{spec: x.spec}).MayPreventLeaving(); got != x.want {
+			t.Errorf("%+v: got %t", x.spec, got)
+		}
+	}
+}

@@ -7,8 +7,8 @@ import (
 
 // faulted is the last injected fault that can make a client reconnect.
 type faulted struct {
-	at        time.Time
-	isLasting bool
+	at                time.Time
+	mayPreventLeaving bool
 }
 
 // openConns iterates over the open connections of a client id.
@@ -23,15 +23,15 @@ func (t *Tracker) openConns(client string) iter.Seq[*Conn] {
 }
 
 // Faulted records that an injected fault has failed a client's request, or has closed its connection.
-func (t *Tracker) Faulted(client string, isLasting bool, now time.Time) {
+func (t *Tracker) Faulted(client string, mayPreventLeaving bool, now time.Time) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	put(&t.faults, client, faulted{now, isLasting})
+	put(&t.faults, client, faulted{now, mayPreventLeaving})
 }
 
 // IsReconnecting reports whether a member without a connection may still be running, because a fault has hit
-// its client id since a time. Clients find their coordinator again only for their next heartbeat. A lasting
-// fault can also have kept a closed consumer from leaving its group, so then the client needs an open connection.
+// its client id since a time. Clients find their coordinator again only for their next heartbeat. Some
+// faults can also have kept a closed consumer from leaving its group, so then the client needs an open connection.
 func (t *Tracker) IsReconnecting(group, id string, since time.Time) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -47,7 +47,7 @@ func (t *Tracker) isReconnecting(client string, since time.Time) bool {
 	for range t.openConns(client) {
 		return true
 	}
-	return !f.isLasting
+	return !f.mayPreventLeaving
 }
 
 // Stopping records that a broker is about to close its connections. Their consumers may still be running, also
