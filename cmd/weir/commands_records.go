@@ -30,8 +30,8 @@ func produceCommand(p process) *cobra.Command {
 		Long: `Produce each line of standard input as a record. With --json, the lines are records as weir consume
 --json or kcat -J prints them; their topic, partition and offset are ignored.
 
-Keys are partitioned as by Kafka's Java producer, unless the keys in the topic prove that its producers
-use librdkafka's or sarama's partitioner.
+Keys are partitioned as by Kafka's Java producer, unless the keys in the topic prove that its
+producers use librdkafka's or sarama's partitioner.
 
 If the topic does not exist, the broker creates it, unless auto.create.topics.enable is false.`,
 		Example: `  weir produce orders < orders.txt

@@ -141,7 +141,8 @@ func redriveCommand(f *shortFlags) *cobra.Command {
 	c := &cobra.Command{
 		Use: "redrive topic", Short: "Return dead letters to their original topics", Args: cobra.ExactArgs(1),
 		Long: `Return the records of a dead-letter topic, up to its current end offsets, to the topics and
-partitions in the headers of Spring Kafka, Kafka Connect or a share group. Nothing is deleted.
+partitions in the headers of Spring Kafka, Spring Cloud Stream, Kafka Connect, Kafka Streams,
+SmallRye or a share group. Nothing is deleted.
 
 Each dead letter goes to a destination once, whatever --where earlier commands had. So a trial with
 --where can be followed by the rest, and repeating a command sends only the failed and new records.`,
