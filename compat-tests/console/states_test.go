@@ -18,7 +18,7 @@ func TestBrokerIsDown(t *testing.T) {
 		t.Fatal(err)
 	}
 	b.sees("The cluster is not responding.")
-	if opacity := b.eval(`getComputedStyle(document.getElementById("live")).filter`); opacity != "grayscale(1)" {
+	if filter := b.eval(`getComputedStyle(document.getElementById("live")).filter`); filter != "grayscale(1)" {
 		t.Error("the old numbers look like new ones")
 	}
 	b.everyLook("down")
