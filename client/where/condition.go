@@ -73,6 +73,9 @@ func (c *condition) order(text string, kind scalar) (order int, ok bool) {
 	if order, ok := c.orderInTime(text); ok {
 		return order, true
 	}
+	if c.timeKind == relative && hasDate(text) { // as a string, every date of this century follows 1h
+		return 0, false
+	}
 	if c.isNumber {
 		if n, ok := parseNumber(text); ok {
 			return n.compare(&c.number), true

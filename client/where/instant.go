@@ -45,8 +45,44 @@ func (c *condition) readTime(now time.Time) {
 func hasDate(text string) bool { return len(text) >= dateLength && text[4] == '-' && text[7] == '-' }
 
 func hasOffset(text string) bool {
-	return hasDate(text) && len(text) > len(time.DateTime) &&
-		(strings.HasSuffix(text, "Z") || strings.IndexByte("+-", text[len(text)-len("+01:00")]) >= 0)
+	_, _, found := cutOffset(text)
+	return found
+}
+
+// cutOffset removes Z, +01, +0100 or +01:00 from a timestamp, and the zone's name that Java or Go append.
+func cutOffset(text string) (local string, seconds int, found bool) {
+	if !hasDate(text) {
+		return text, 0, false
+	}
+	at := dateLength + strings.IndexAny(text[dateLength:], "Z+-")
+	if at <= dateLength {
+		return text, 0, false
+	}
+	local, offset := strings.TrimSuffix(text[:at], " "), text[at:]
+	if end := strings.IndexAny(offset, "[ "); end >= 0 {
+		offset = offset[:end]
+	}
+	if offset == "Z" {
+		return local, 0, true
+	}
+	hours, minutes := offset[1:], "00"
+	if len(hours) > 2 {
+		hours, minutes = hours[:2], strings.TrimPrefix(hours[2:], ":")
+	}
+	if offset[0] == 'Z' || !isTwoDigits(hours) || !isTwoDigits(minutes) {
+		return text, 0, false
+	}
+	h, _ := strconv.Atoi(hours)
+	m, _ := strconv.Atoi(minutes)
+	if seconds = (h*60 + m) * 60; offset[0] == '-' {
+		seconds = -seconds
+	}
+	return local, seconds, true
+}
+
+func isTwoDigits(text string) bool {
+	digits, rest := cutDigits(text)
+	return len(digits) == 2 && rest == ""
 }
 
 // parseDate reads a field with a date and an optional time. It chooses the layout first, because an error
@@ -55,21 +91,19 @@ func parseDate(text string, zone *time.Location) (time.Time, bool) {
 	if !hasDate(text) {
 		return time.Time{}, false
 	}
-	layouts := [...]string{time.RFC3339, "2006-01-02T15:04:05", "2006-01-02T15:04"}
-	if len(text) > dateLength && text[dateLength] == ' ' {
-		layouts = [...]string{"2006-01-02 15:04:05Z07:00", time.DateTime, "2006-01-02 15:04"}
+	text, offset, found := cutOffset(text)
+	if found {
+		zone = time.UTC
 	}
-	layout := layouts[1]
-	switch {
-	case hasOffset(text):
-		layout = layouts[0]
-	case len(text) == dateLength:
-		layout = time.DateOnly
-	case len(text) == len(layouts[2]):
-		layout = layouts[2]
+	layout := "2006-01-02T15:04:05"
+	if len(text) > dateLength && text[dateLength] == ' ' {
+		layout = time.DateTime
+	}
+	if len(text) == dateLength || len(text) == len(layout)-len(":05") {
+		layout = layout[:len(text)]
 	}
 	at, err := time.ParseInLocation(layout, text, zone)
-	return at, err == nil
+	return at.Add(-time.Duration(offset) * time.Second), err == nil
 }
 
 // parseEpoch reads seconds, milliseconds, microseconds or nanoseconds since 1970. Their magnitude tells
@@ -111,8 +145,8 @@ func (c *condition) orderInTime(text string) (order int, ok bool) {
 	case !ok && c.timeKind != epoch:
 		at, ok = parseEpoch(text)
 	case ok && c.isWrittenLike(text):
-		_, own := at.Zone()
-		if _, users := c.instant.Zone(); own != users && c.timeKind == localDate && hasOffset(text) &&
+		_, own, found := cutOffset(text)
+		if _, users := c.instant.Zone(); own != users && c.timeKind == localDate && found &&
 			c.operator != "=" && c.operator != "!=" && at.Before(c.instant) != (text < c.value) {
 			c.path.noteZone(c, text)
 		}

@@ -81,3 +81,28 @@ func TestOmissions(t *testing.T) {
 		}
 	}
 }
+
+// As strings, all of these follow "1h" and precede "3h".
+func TestTimesOfOtherLibraries(t *testing.T) {
+	now := time.Date(2026, 1, 2, 14, 0, 0, 0, time.UTC)
+	for field, isKnown := range map[string]bool{
+		"2026-01-02T12:00:00.000+0000": true, "2026-01-02 13:00:00+01": true, "2026-01-02T12:00Z": true,
+		"2026-01-02T07:00-05:00": true, "2026-01-02T13:00:00+01:00[Europe/Berlin]": true, "2026-01-02T12:00Z[UTC]": true,
+		"2026-01-02 12:00:00,000": true, "2026-01-02 12:00:00 CET": false, "2026-01-02T12": false,
+	} {
+		for text, want := range map[string]bool{"at > 1h": false, "at > 3h": true, "at < 1h": true, "at < 3h": false,
+			"at >= 12:00": true, "at > 12:00": false} {
+			f := mustParse(t, text)
+			f.SetNow(now)
+			if got := f.Match(Record{Value: []byte(`{"at":"` + field + `"}`)}); got != (want && isKnown) || isKnown != (f.Omissions() == "") {
+				t.Errorf("%s for %s: %v. %s", text, field, got, f.Omissions())
+			}
+		}
+	}
+	r := Record{Value: []byte(`{"at":"2026-01-02T13:00:00.000+0100"}`)}
+	for _, text := range []string{"at = 1767355200000", "at < 2026-01-02T12:30:00Z", "at > 2026-01-02T12:30", "at > 2026-01-02"} {
+		if !mustParse(t, text).Match(r) {
+			t.Errorf("%s does not match", text)
+		}
+	}
+}
