@@ -19,35 +19,64 @@ const (
 )
 
 // FindPartitioner returns the partitioner that the topic's newest keys prove, so that a tombstone or an
-// update reaches the partition of its key. Without proof, without Read on the topic, and after
-// SampleTime, it returns Java's. It asks for the permission first, so the audit trail gets no denial.
+// update reaches the partition of its key. Without proof, it returns Java's.
 func (r *Reader) FindPartitioner(ctx context.Context) partitioner.Kind {
+	return r.SampleKeys(ctx).Kind()
+}
+
+// SampleKeys samples the topic's newest keys. Without Read on the topic, and after SampleTime, the sample
+// is empty. It asks for the permission first, so the audit trail gets no denial.
+func (r *Reader) SampleKeys(ctx context.Context) *partitioner.Sample {
 	partitions := r.metadata().Numbers()
-	if len(partitions) < 2 {
-		return partitioner.Java
+	n := int32(len(partitions))
+	sample := partitioner.NewSample(n)
+	if n < 2 {
+		return sample
 	}
 	ctx, cancel := context.WithTimeout(ctx, SampleTime)
 	defer cancel()
 	if allowed, err := r.client.TopicOperations(ctx, r.name); err != nil || allowed.Lacks(kmsg.ACLOperationRead) {
-		return partitioner.Java
+		return sample
 	}
-	sample, bounds := partitioner.NewSample(int32(len(partitions))), r.Bounds(ctx, partitions, time.Time{}, 0)
+	bounds := r.Bounds(ctx, partitions, time.Time{}, 0)
 	partitions = slices.DeleteFunc(partitions, func(p int32) bool { return bounds[p].Start == bounds[p].End })
+	unread := map[int32][]Span{} // by leader
 	for leader, led := range r.byLeader(partitions) {
-		var spans []Span
 		for _, p := range led[:min(len(led), sampledPartitions)] {
 			from, end := max(bounds[p].Start, bounds[p].End-sampledOffsets), bounds[p].End
-			spans = append(spans, Span{Partition: p, Begin: from, From: from, To: end, End: end})
+			unread[leader] = append(unread[leader], Span{Partition: p, Begin: from, From: from, To: end, End: end})
 		}
-		chunks, _ := r.fetchOnce(ctx, leader, spans, false, 0)
-		for _, c := range chunks { // one that has failed only makes the sample smaller
-			for _, record := range c.Records {
-				sample.Add(record.Key, c.Partition)
+	}
+	for len(unread) > 0 && sample.NeedsKeys() { // large records take several fetches
+		for leader, spans := range unread {
+			if unread[leader] = r.sampleOnce(ctx, leader, spans, sample); len(unread[leader]) == 0 {
+				delete(unread, leader)
 			}
 		}
 	}
 	if ctx.Err() != nil {
-		return partitioner.Java
+		return partitioner.NewSample(n)
 	}
-	return sample.Kind()
+	return sample
+}
+
+// sampleOnce adds the keys of one fetch to a sample, and returns the spans that are left. One that fails
+// only makes the sample smaller.
+func (r *Reader) sampleOnce(ctx context.Context, leader int32, spans []Span, sample *partitioner.Sample) (left []Span) {
+	chunks, _ := r.fetchOnce(ctx, leader, spans, false, 0)
+	hasAdvanced := false
+	for i, c := range chunks {
+		for _, record := range c.Records {
+			sample.Add(record.Key, c.Partition)
+		}
+		s := spans[i]
+		hasAdvanced = hasAdvanced || c.Next > s.From
+		if s.Begin, s.From = c.Next, c.Next; c.Err == nil && s.From < s.To {
+			left = append(left, s)
+		}
+	}
+	if !hasAdvanced {
+		return nil
+	}
+	return left
 }

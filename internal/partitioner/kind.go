@@ -60,3 +60,11 @@ func (s *Sample) Kind() Kind {
 	}
 	return s.fitting[0]
 }
+
+// Fits reports whether a partitioner puts all keys where they are.
+func (s *Sample) Fits(k Kind) bool { return slices.Contains(s.fitting, k) }
+
+// NeedsKeys reports whether more keys could make Kind return another partitioner than Java.
+func (s *Sample) NeedsKeys() bool {
+	return s.Kind() == Java && slices.ContainsFunc(s.fitting, func(k Kind) bool { return k != Java })
+}

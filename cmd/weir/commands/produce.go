@@ -325,17 +325,25 @@ func (p *producer) place(ctx context.Context, n *numbered) error {
 			p.what.Topic, id, count(p.partitions, "partition"), flag)
 	}
 	if !n.placed && n.record.Key != nil && p.what.Partitioner == "" {
-		p.what.Partitioner = p.NewReader(p.topic, client.ReadUncommitted).FindPartitioner(ctx)
-		if p.what.Partitioner != partitioner.Java {
-			p.clear()
-			p.lock.Lock()
-			defer p.lock.Unlock()
-			fmt.Fprintf(p.Err, "%s: using %s's partitioner, which fits the keys in topic %s; --partitioner chooses another\n",
-				p.Server, p.what.Partitioner, p.what.Topic)
-		}
+		p.choosePartitioner(context.WithoutCancel(ctx)) // the line is sent even after an interrupt
 	}
 	n.keyedBy = p.what.Partitioner
 	return nil
+}
+
+func (p *producer) choosePartitioner(ctx context.Context) {
+	sample := p.NewReader(p.topic, client.ReadUncommitted).SampleKeys(ctx)
+	switch p.what.Partitioner = sample.Kind(); {
+	case p.what.Partitioner != partitioner.Java:
+		p.clear()
+		p.lock.Lock()
+		defer p.lock.Unlock()
+		fmt.Fprintf(p.Err, "%s: using %s's partitioner, which fits the keys in topic %s; --partitioner chooses another\n",
+			p.Server, p.what.Partitioner, p.what.Topic)
+	case p.what.Tombstone && !sample.Fits(partitioner.Java):
+		p.warnf("the tombstones may miss their keys: they use Java's partitioner, which does not fit all keys in topic %s. "+
+			"Pass the producers' --partitioner, or the key's --partition", p.what.Topic)
+	}
 }
 
 // readLimit keeps batches within the topic's max.message.bytes. kgo reads batchLimit at the first

@@ -132,3 +132,31 @@ func TestProduceAnEmptyFile(t *testing.T) {
 	got, _ := sh.consume(Reading{Topic: "t"})
 	sh.contains(got, `"value":""}`)
 }
+
+// One fetch returns only three of these records per partition.
+func TestProduceSamplesLargeRecords(t *testing.T) {
+	t.Parallel()
+	sh := shell{t, Options{Server: brokertest.Start(t).Addr()}}
+	sh.create("t", 2)
+	c := sh.client(kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerBatchCompression(kgo.NoCompression()))
+	for i := range partitioner.MinKeys {
+		key := fmt.Append(nil, "user", i)
+		r := &kgo.Record{Topic: "t", Key: key, Value: make([]byte, 300_000), Partition: partitioner.CRC32(key, 2)}
+		if err := c.ProduceSync(t.Context(), r).FirstErr(); err != nil {
+			t.Fatal(err)
+		}
+	}
+	sh.contains(sh.produce("user1\n", Writing{Topic: "t", Tombstone: true}), "using librdkafka's partitioner")
+}
+
+// One record of another client spoils the proof.
+func TestProduceWarnsThatTombstonesMayMiss(t *testing.T) {
+	t.Parallel()
+	sh := shell{t, Options{Server: brokertest.Start(t).Addr()}}
+	keys := sh.writeKeys("t", partitioner.Librdkafka)
+	sh.produce("x\n", Writing{Topic: "t", Key: []byte("user1"), Partition: new((partitioner.CRC32([]byte("user1"), 6) + 1) % 6)})
+	sh.contains(sh.produce(keys, Writing{Topic: "t", Tombstone: true}), "warning: ", "may miss", "--partitioner", "20 records written")
+	sh.want(sh.produce("x\n", Writing{Topic: "t", Key: []byte("k")}), sh.Server+": 1 record written to topic t\nerror: <nil>")
+	said := sh.produce(sh.writeKeys("java", partitioner.Java), Writing{Topic: "java", Tombstone: true})
+	sh.want(said, sh.Server+": 20 records written to topic java\nerror: <nil>")
+}
