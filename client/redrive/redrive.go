@@ -132,8 +132,15 @@ func (r *run) run(ctx context.Context) (err error) {
 	case r.result.Converts && err != nil:
 		return errors.Join(r.convert(ctx, partitions), err)
 	}
+	if err != nil {
+		return err
+	}
+	r.Where.ResetOmissions() // of vet
 	for i := 0; i < len(partitions) && err == nil; i++ {
 		err = partitions[i].redrive(ctx)
+	}
+	if omitted := r.Where.Omissions(); omitted != "" {
+		r.note("%s", omitted)
 	}
 	if len(r.result.Returned) > 0 && (retention == 0 || retention > defaultOffsetsRetention) {
 		r.note("Topic %s may keep records longer than the progress, which expires after offsets.retention.minutes "+

@@ -17,8 +17,11 @@ import (
 	"weir/broker/brokertest"
 	"weir/client"
 	"weir/client/where"
+	"weir/internal/partitioner"
 	"weir/internal/testwait"
 )
+
+func init() { client.SampleTime = time.Minute } // the machine may be busy
 
 // bed is a broker with the topics dead and orders. The latter has two partitions.
 type bed struct {
@@ -377,4 +380,31 @@ func FuzzPending(f *testing.F) {
 			t.Errorf("%v becomes %v, %v", p, again, err)
 		}
 	})
+}
+
+func TestFollowsThePartitioner(t *testing.T) {
+	b := start(t)
+	var want [2][]string
+	for _, topic := range []string{"orders", "dead"} {
+		for i := range 20 {
+			r := dead(fmt.Sprint(i))
+			p := partitioner.CRC32(r.Key, 2)
+			if r.Topic = topic; topic == "orders" {
+				r.Partition = p
+			}
+			b.write(r)
+			want[p] = append(want[p], fmt.Sprint(p, ":", i))
+		}
+	}
+	b.run(Options{To: "orders"}, "orders:20", "librdkafka's partitioner")
+	b.has("orders", slices.Concat(want[:]...)...)
+}
+
+// The check for misspelled paths reads records too, and matches some twice.
+func TestCountsOmittedRecordsOnce(t *testing.T) {
+	b := start(t)
+	b.write(from("orders", 0, "text"), from("orders", 0, `{"n":"n/a"}`), from("orders", 0, `{"n":2,"m":1}`))
+	filter, err := where.Parse("n > 1 and m != 2")
+	b.check(err)
+	b.run(Options{Where: filter}, "orders:1", "The filter omitted 1 record that could not be parsed, and 1 record that could not be compared.")
 }

@@ -44,7 +44,8 @@ func denied(err error, permission string) error {
 type destination struct {
 	kadm.TopicDetail
 	client.TopicPolicy
-	err error // why it accepts no records
+	keyedBy partitioner.Kind // "" until a key needs it
+	err     error            // why it accepts no records
 }
 
 func (r *run) destination(ctx context.Context, name string) *destination {
@@ -94,7 +95,7 @@ func (r *run) route(ctx context.Context, out *kgo.Record, from origin) error {
 	case r.To == "" && from.partition >= n:
 		return fmt.Errorf("topic %s has no partition %d; add partitions to it", out.Topic, from.partition)
 	case out.Key != nil:
-		out.Partition = partitioner.Murmur2(out.Key, n)
+		out.Partition = r.partitionerOf(ctx, d).Partition(out.Key, n)
 	default:
 		out.Partition %= n
 	}
@@ -102,4 +103,20 @@ func (r *run) route(ctx context.Context, out *kgo.Record, from origin) error {
 		return fmt.Errorf("partition %d of topic %s: %w", out.Partition, out.Topic, client.WhyOffline(p))
 	}
 	return nil
+}
+
+// partitionerOf samples a destination once, so that a key has one partition.
+func (r *run) partitionerOf(ctx context.Context, d *destination) partitioner.Kind {
+	if d.keyedBy != "" {
+		return d.keyedBy
+	}
+	reader := r.client.NewReader(d.TopicDetail, client.ReadUncommitted)
+	if r.Decompressor != nil {
+		reader.Decompressor = r.Decompressor()
+	}
+	// An interrupted run still sends this record.
+	if d.keyedBy = reader.FindPartitioner(context.WithoutCancel(ctx)); d.keyedBy != partitioner.Java {
+		r.note("The redrive uses %s's partitioner, which fits the keys in topic %s.", d.keyedBy, d.Topic)
+	}
+	return d.keyedBy
 }

@@ -95,9 +95,11 @@ func (f *Filter) MatchWithout(r Record, paths []*Path) bool {
 	}) {
 		return true
 	}
-	if mayBeInvalid && len(r.Value) > 0 && !hasJSONSyntax(r.Value) {
+	switch {
+	case len(paths) > 0: // Match has counted the record
+	case mayBeInvalid && len(r.Value) > 0 && !hasJSONSyntax(r.Value):
 		f.unparsed.Add(1)
-	} else if uncompared {
+	case uncompared:
 		f.uncompared.Add(1)
 	}
 	return false
@@ -132,6 +134,14 @@ func (f *Filter) Omissions() string {
 		return ""
 	}
 	return "The filter omitted " + strings.Join(parts, ", and ") + "."
+}
+
+// ResetOmissions restarts the counts, for a caller that matches the same records again.
+func (f *Filter) ResetOmissions() {
+	if f != nil {
+		f.unparsed.Store(0)
+		f.uncompared.Store(0)
+	}
 }
 
 // set writes only once, so that concurrent scans do not contend for the flag.
