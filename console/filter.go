@@ -43,9 +43,7 @@ func (q *query) filter(ctx context.Context, d *decoder) func(*kgo.Record) bool {
 		return nil
 	}
 	text := strings.ToLower(q.Text)
-	if now, err := parseTime("0s", q.Zone, time.Now()); err == nil { // in the browser's time zone
-		q.conditions.SetNow(now)
-	}
+	setZone(q.conditions, q.Zone)
 	return func(r *kgo.Record) bool {
 		if q.Until != "" && !r.Timestamp.Before(q.until) { // timestamps can be out of order, so no offset ends it
 			return false
@@ -60,6 +58,13 @@ func (q *query) filter(ctx context.Context, d *decoder) func(*kgo.Record) bool {
 		fields, err := q.conditions.Decode(ctx, d.codec, r)
 		q.undecoded.note(false, err)
 		return q.conditions.Match(fields)
+	}
+}
+
+// setZone makes a filter read times in the browser's time zone.
+func setZone(f *where.Filter, zone string) {
+	if now, err := parseTime("0s", zone, time.Now()); err == nil {
+		f.SetNow(now)
 	}
 }
 

@@ -10,6 +10,7 @@ import (
 
 	"weir/client"
 	"weir/internal/httpmemory"
+	"weir/internal/partitioner"
 )
 
 // maxForm is the size of the largest form: a record, in the encoding of forms.
@@ -43,6 +44,8 @@ var notices = map[string]string{
 	"registered": "The schema was registered.", "unregistered": "The versions were deleted.",
 	"level": "The compatibility level was changed.",
 	"acl":   "The ACL was added.", "unacl": "The ACL was deleted.", "produced": "The record was produced.",
+	"produced-librdkafka": "The record was produced. " + describePartitioner(partitioner.Librdkafka),
+	"produced-sarama":     "The record was produced. " + describePartitioner(partitioner.Sarama),
 }
 
 // form registers a page with a form. do carries out what was typed, and returns the address of the

@@ -276,12 +276,6 @@ func (s *Console) produce(k *cluster, r *http.Request) (string, error) {
 	return fmt.Sprintf("/topics/%s/%d/%d?done=%s", t.Topic, record.Partition, record.Offset, done), nil
 }
 
-func init() {
-	for _, k := range partitioner.Kinds[1:] {
-		notices["produced-"+string(k)] = notices["produced"] + " " + describePartitioner(k)
-	}
-}
-
 // describePartitioner returns a sentence about a partitioner, or "" for the default.
 func describePartitioner(k partitioner.Kind) string {
 	if k == "" || k == partitioner.Java {

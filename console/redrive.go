@@ -84,12 +84,13 @@ func (c *cluster) redriveOptions(ctx context.Context, r *http.Request) (o redriv
 	if err != nil {
 		return o, invalid("%s", sentence(err.Error()))
 	}
+	setZone(filter, typed.Get("zone"))
 	return redrive.Options{Source: t.Topic, To: strings.TrimSpace(typed.Get("to")), Where: filter,
 		DryRun: typed.Get("action") != "return",
 		Again:  typed.Get("again") != "", AllowMissingPaths: typed.Get("allow-missing-paths") != "",
 		Decompressor: func() kgo.Decompressor { return newUnpacker(ctx, maxUnpacked) },
 		Decode: func(ctx context.Context, r *kgo.Record) (where.Record, error) {
-			return c.records.fields(ctx, r, filter.UsesKey(), filter.UsesValue())
+			return filter.Decode(ctx, c.records.codec, r)
 		}}, nil
 }
 

@@ -94,3 +94,18 @@ func TestRedriveConvertsProgress(t *testing.T) {
 	s.contains(s.post(path+"where=n=3", 200), `"Ready":false`)
 	s.contains(s.post(path+"action=return", 200), "Returned 1 record")
 }
+
+func TestRedriveSelectsLikeTheList(t *testing.T) {
+	s := start(t)
+	s.create("orders", 1)
+	s.create("dead", 1)
+	for _, value := range []string{`{"at":1767355200000}`, "\x00\x00\x00\x00\x01\x31\x2d\x00"} { // noon in UTC; 20,000,000
+		s.produce(&kgo.Record{Topic: "dead", Value: []byte(value),
+			Headers: []kgo.RecordHeader{{Key: "__connect.errors.topic", Value: []byte("orders")}}})
+	}
+	const query = "?where=at=2026-01-02+17:45&zone=-345"
+	s.contains(s.source("/topics/dead"+query, 200), "/redrive?where=at%3d2026-01-02%2017%3a45&amp;zone=-345")
+	s.contains(s.source("/topics/dead/redrive"+query, 200), `name="zone" value="-345"`)
+	s.contains(s.post("/topics/dead/redrive"+query, 200), "Would return 1 record")
+	s.contains(s.post("/topics/dead/redrive?where=@value=20000000", 200), "Would return 1 record")
+}

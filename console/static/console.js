@@ -169,7 +169,7 @@ localTimes(document);
 // it depends on the time that was typed.
 function setZone(form) {
   const zoneOf = field => {
-    const at = field.value.trim(), typed = new Date(/^\d{4}-/.test(at) ? at.replace(" ", "T") : NaN);
+    const at = field?.value.trim() ?? "", typed = new Date(/^\d{4}-/.test(at) ? at.replace(" ", "T") : NaN);
     return (isNaN(typed) ? new Date() : typed).getTimezoneOffset();
   };
   const {at, zone, until} = form.elements;
