@@ -33,7 +33,10 @@ func (c *condition) isMetBy(text string, kind scalar) (met, isComparable bool) {
 	case "~":
 		return ContainsString(text, c.value), true
 	case "=":
-		met = c.equals(text, kind)
+		if met = c.equals(text, kind); !met && c.isNumber && !c.isQuoted && hasDate(text) {
+			_, isTime := c.orderInTime(text)
+			return false, isTime
+		}
 		return met, met || kind != aNumber || c.isNumber || c.isQuoted || c.value == "null" || c.canOrder(text, kind)
 	case "!=":
 		return !c.equals(text, kind), true

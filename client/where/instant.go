@@ -25,6 +25,10 @@ const (
 // readTime parses the value as --since does. A number can be a time since 1970.
 func (c *condition) readTime(now time.Time) {
 	var ok bool
+	if c.value == "0" && !c.isQuoted { // in every unit; it often stands for a time that is not set
+		c.instant, c.timeKind = time.Unix(0, 0).UTC(), epoch
+		return
+	}
 	if c.isNumber {
 		if c.instant, ok = parseEpoch(c.value); ok {
 			c.timeKind = epoch

@@ -106,3 +106,14 @@ func TestTimesOfOtherLibraries(t *testing.T) {
 		}
 	}
 }
+
+// consume --decode prints such fields as numbers.
+func TestTimesAndSmallNumbers(t *testing.T) {
+	r := Record{Value: []byte(`{"unset":"1970-01-01T00:00:00Z","day":"1994-08-23"}`)}
+	for text, want := range map[string]bool{"unset = 0": true, "unset != 0": false, "unset > 0": false, "day > 0": true,
+		`unset > "0"`: true, "day > 1994": true, "day = 9000": false} {
+		if f := mustParse(t, text); f.Match(r) != want || (f.Omissions() != "") != (text == "day = 9000") {
+			t.Errorf("%s: want %v. %s", text, want, f.Omissions())
+		}
+	}
+}
