@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"slices"
 	"strings"
 
@@ -38,10 +39,14 @@ func (p *producer) newInput(ctx context.Context) *input {
 		in.Scanner = bufio.NewScanner(p.In)
 		in.Split(splitWhole)
 	case p.JSON || w.UseSchemas && !w.Keys && !w.Tombstone:
-		if in.isJSON = true; !p.JSON && (w.ValueFile != "" || p.parser.MayTakeArray(ctx, w.Topic)) {
+		source, isValue := p.In, !p.JSON && (w.ValueFile != "" || p.parser.MayTakeArray(ctx, w.Topic))
+		if !p.JSON && !isValue {
+			source, isValue = p.peekArray(ctx)
+		}
+		if in.isJSON = true; isValue {
 			in.splitter.Layout = recordjson.Lines // an array is one value
 		}
-		in.Scanner = bufio.NewScanner(p.In)
+		in.Scanner = bufio.NewScanner(source)
 		if w.ValueFile == "" {
 			in.Split(in.splitter.Split)
 		} else {
@@ -57,6 +62,20 @@ func (p *producer) newInput(ctx context.Context) *input {
 	in.Buffer(make([]byte, inputSize), maxLine)
 	p.parser.Warn = func(_, text string) { p.warnf("%s: %s", in.position(), text) }
 	return in
+}
+
+// peekArray reports whether the input begins with an array that fits the schema, which MayTakeArray can
+// miss: a JSON Schema may accept only some arrays. It returns the whole input.
+func (p *producer) peekArray(ctx context.Context) (all io.Reader, fits bool) {
+	var seen bytes.Buffer
+	var first json.RawMessage
+	err := json.NewDecoder(io.TeeReader(io.LimitReader(p.In, maxBatch), &seen)).Decode(&first)
+	if seen.Len() < maxBatch && (errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF)) {
+		return &seen, false // a terminal reports its end only once
+	}
+	fits = err == nil && first[0] == '[' &&
+		p.parser.EncodeText(ctx, &kgo.Record{Topic: p.what.Topic, Value: first}, records.Value) == nil
+	return io.MultiReader(&seen, p.In), fits
 }
 
 // splitWhole is a bufio.SplitFunc for which all input is one token, even if it is empty.

@@ -3,6 +3,8 @@ package commands
 import (
 	"context"
 	"fmt"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"strings"
@@ -159,4 +161,20 @@ func TestProduceWarnsThatTombstonesMayMiss(t *testing.T) {
 	sh.want(sh.produce("x\n", Writing{Topic: "t", Key: []byte("k")}), sh.Server+": 1 record written to topic t\nerror: <nil>")
 	said := sh.produce(sh.writeKeys("java", partitioner.Java), Writing{Topic: "java", Tombstone: true})
 	sh.want(said, sh.Server+": 20 records written to topic java\nerror: <nil>")
+}
+
+// The schema accepts arrays, but its sample is none, and it rejects an empty one.
+func TestProduceAnArrayThatFitsTheSchema(t *testing.T) {
+	t.Parallel()
+	registry := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		fmt.Fprintf(w, `{"id":1,"schemaType":"JSON","schema":%q}`, `{"anyOf":[{"type":"string"},{"type":"array","minItems":2}]}`)
+	}))
+	defer registry.Close()
+	sh := shell{t, Options{Server: brokertest.Start(t).Addr()}}
+	what := Writing{Topic: "t"}
+	what.UseSchemas, what.URLs = true, registry.URL
+	for input, want := range map[string]string{`["a","b","c"]`: " 1 record", "[\n1, 2]\n\"a\"": " 2 records", "": " 0 records",
+		`"a"` + "\n" + `"b"`: " 2 records"} {
+		sh.contains(sh.produce(input, what), want+" written to topic t\nerror: <nil>")
+	}
 }
