@@ -145,6 +145,7 @@ func (k *Kafka) Produce(topic string, records ...NewRecord) []Written {
 		for name, data := range (Fields{"key": r.ReadableKey, "value": r.ReadableValue}) {
 			if data != nil {
 				record[name], request["form"] = data, "readable"
+				delete(record, name+"_base64")
 			}
 		}
 		all = append(all, record)

@@ -204,7 +204,7 @@ func TestReadableRecords(t *testing.T) {
 		strings.NewReader(fmt.Sprintf(`{"schema": %q}`, schema)))
 	must(t, err)
 	must(t, resp.Body.Close())
-	kafka.Produce("orders", weirtest.NewRecord{Key: []byte("a"), ReadableValue: map[string]int{"order_id": 7}},
+	kafka.Produce("orders", weirtest.NewRecord{Key: []byte("a"), Value: []byte("replaced"), ReadableValue: map[string]int{"order_id": 7}},
 		weirtest.NewRecord{Value: []byte("tea")})
 	wantText(t, logged.text, "subject orders-value has a schema")
 	r := kafka.Read(weirtest.Query{Topic: "orders", Form: "readable"})[0]
