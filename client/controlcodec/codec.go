@@ -28,7 +28,7 @@ func Open(o control.CodecOptions) control.Codec {
 	return c
 }
 
-var errNoRegistry = fmt.Errorf("%w: set schema.registry.url, or start the broker with --with-registry", records.ErrNoRegistry)
+var errNoRegistry = fmt.Errorf("%w: set schema.registry.url, or schema.registry.listeners for the broker's own", records.ErrNoRegistry)
 
 func (c *codec) Encode(ctx context.Context, topic string, text []byte) (control.NewRecord, error) {
 	if c.EncodeAll && c.Codec.Registry == nil { // the parser would write text
