@@ -8,7 +8,6 @@ import (
 	"strconv"
 	"strings"
 
-	"weir/internal/lazyregexp"
 	"weir/registry/remote"
 )
 
@@ -83,16 +82,12 @@ func showRegistration(k *cluster, r *http.Request, f form) (*page, error) {
 	return shown, nil
 }
 
-// problemText is how schema registries write what is wrong with a schema.
-var problemText = lazyregexp.New(
-	`(?s)^\{errorType: ?.(\w+)., description: ?.(.*?)['"](, additionalInfo:.*)?\}$`)
-
 // readableReasons returns what is wrong with a schema as sentences. The schema registry also
 // repeats the old schema and the settings, which the page shows elsewhere.
 func readableReasons(all []string) (readable []string) {
 	for _, text := range all {
-		if found := problemText().FindStringSubmatch(text); found != nil {
-			readable = append(readable, sentence(found[2])+" ("+found[1]+")")
+		for _, p := range remote.ParseProblems(text) {
+			readable = append(readable, sentence(p.Description)+" ("+p.Type+")")
 		}
 	}
 	if readable == nil {

@@ -1,9 +1,13 @@
 package main
 
 import (
+	"io"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"testing"
 )
 
@@ -49,7 +53,9 @@ func TestSchemasImportsAndChanges(t *testing.T) {
 	weir("unit.proto", 0, "version 1,")
 	write("shop/v1/bill.proto", bill+`int32 n = 2; }`)
 	weir("register bills shop/v1/bill.proto --import-dir lib", 0, "version 2 of subject unit.proto", "version 2 of subject bills")
-	weir("delete unit.proto", 1, "reference")
+	for _, flag := range []string{"", "--dry-run"} {
+		weir("delete unit.proto "+flag, 1, "version 1 of subject shop/money.proto references it", "!magic")
+	}
 
 	record := func(name, kind string) string {
 		return `{"type":"record","name":"` + name + `","namespace":"shop","fields":[{"name":"f","type":` + kind + `}]}`
@@ -66,6 +72,8 @@ func TestSchemasImportsAndChanges(t *testing.T) {
 	weir("register events event.json", 0, "subject common.json", "version 1 of subject events")
 	weir("check x typo.avsc", 1, "No file was found for shop.lnog")
 	weir("register x a.avsc", 1, "need each other")
+	write("own.json", `{"$ref":"file://own.json#/definitions/id","definitions":{"id":{}}}`)
+	weir("register x own.json", 1, "remove file://own.json before the #", "!No file")
 	weir("register x syntax.proto", 1, "!--reference")
 
 	write("v1.avsc", record("Order", `"int"`))
@@ -77,6 +85,7 @@ func TestSchemasImportsAndChanges(t *testing.T) {
 	}
 	weir("compatibility orders", 0, "BACKWARD, the registry's default")
 	weir("compatibility orders loose", 1, "invalid compatibility level")
+	weir("compatibility FULL", 1, "specify a subject before the level")
 	weir("compatibility orders none --json", 0, `"compatibility": "NONE"`)
 	weir("register orders v2.avsc", 0, "version 2")
 	weir("compatibility orders default", 0, "the registry's default")
@@ -86,9 +95,39 @@ func TestSchemasImportsAndChanges(t *testing.T) {
 	weir("delete orders --permanent --dry-run", 0, "with 2 versions would be deleted permanently")
 	weir("delete orders --version latest", 0, "version 2 of subject orders deleted")
 	weir("delete orders --version 2", 1, "does not exist")
+	weir("delete orders --version latest --permanent", 1, "use --version 2 or --version 1")
+	weir("delete orders --version 99999999999", 1, "!2147483647")
 	weir("orders", 0, "version 1,")
 	weir("delete orders --permanent", 0, "with 2 versions deleted permanently")
 	weir("delete orders --permanent", 1, "does not exist")
 	weir("delete users", 0, "can still be decoded")
 	weir("delete users --permanent", 0, "deleted permanently")
+}
+
+// A user may have Delete without Read, and not every registry has GET /schemas.
+func TestSchemasDeleteWithoutListing(t *testing.T) {
+	for _, status := range []int{http.StatusForbidden, http.StatusNotFound} {
+		var deletions atomic.Int32
+		registry := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			if r.Method != http.MethodDelete {
+				w.WriteHeader(status)
+				_, _ = io.WriteString(w, `{"message": "not available"}`)
+				return
+			}
+			if deletions.Add(1) > 1 && r.URL.RawQuery == "" { // it is deleted already
+				w.WriteHeader(http.StatusNotFound)
+			}
+			_, _ = io.WriteString(w, "[1]")
+		}))
+		for _, step := range []struct {
+			flags           string
+			code, deletions int
+		}{{"--dry-run", 1, 0}, {"--version latest --permanent", 1, 0}, {"", 0, 1}, {"", 1, 2}, {"--permanent", 0, 4}} {
+			code, out, errs := output([]string{registryVariable + "=" + registry.URL}, strings.Fields("schemas delete orders "+step.flags)...)
+			if code != step.code || int(deletions.Load()) != step.deletions {
+				t.Errorf("status %d, %+v: exit code %d after %d deletions: %s%s", status, step, code, deletions.Load(), out, errs)
+			}
+		}
+		registry.Close()
+	}
 }

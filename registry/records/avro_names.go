@@ -9,13 +9,13 @@ import (
 	"strings"
 )
 
-// findAvroType returns the text of the file that defines a type, in the first directory that has
-// one, or "". A file whose root is the type takes precedence over those that nest it.
-func findAvroType(name string, dirs []string) (string, error) {
+// FindAvroFile returns the file that defines a type, in the first directory that has one, or "", and the
+// file's first type. A file whose root is the type takes precedence over those that nest it.
+func FindAvroFile(name string, dirs []string) (file, first string, err error) {
 	for _, dir := range dirs {
 		entries, err := os.ReadDir(dir)
 		if err != nil {
-			return "", err
+			return "", "", err
 		}
 		var roots, nested []string
 		for _, e := range entries {
@@ -23,28 +23,31 @@ func findAvroType(name string, dirs []string) (string, error) {
 				continue
 			}
 			path := filepath.Join(dir, e.Name())
-			text, err := readText(path)
+			text, err := ReadSchemaFile(path)
 			if err != nil {
-				return "", err
+				return "", "", err
 			}
-			if i := slices.Index(listAvroNames(text).defined, name); i == 0 {
+			defined := listAvroNames(text).defined
+			if i := slices.Index(defined, name); i == 0 {
 				roots = append(roots, path)
 			} else if i > 0 {
-				nested = append(nested, path)
+				nested, first = append(nested, path), defined[0]
 			}
 		}
 		if len(roots) == 0 {
 			roots = nested
+		} else {
+			first = name
 		}
 		if len(roots) > 1 {
-			return "", fmt.Errorf("type %s is defined in %s: add an import directory with only one of them", name,
+			return "", "", fmt.Errorf("type %s is defined in %s: add an import directory with only one of them", name,
 				strings.Join(roots, " and "))
 		}
 		if len(roots) == 1 {
-			return readText(roots[0])
+			return roots[0], first, nil
 		}
 	}
-	return "", nil
+	return "", "", nil
 }
 
 // avroNames has the full names of the types that a schema defines and uses.

@@ -55,7 +55,7 @@ func readImports(path string, importDirs []string) (kind schema.Type, text strin
 			return "", "", nil, fmt.Errorf("cannot read the import directory: %w", err)
 		}
 	}
-	if text, err = readText(path); err != nil {
+	if text, err = ReadSchemaFile(path); err != nil {
 		return "", "", nil, err
 	}
 	switch strings.ToLower(filepath.Ext(path)) {
@@ -74,7 +74,8 @@ func readImports(path string, importDirs []string) (kind schema.Type, text strin
 	return kind, text, imports, nil
 }
 
-func readText(path string) (string, error) {
+// ReadSchemaFile returns the text of a file, without a byte order mark.
+func ReadSchemaFile(path string) (string, error) {
 	data, err := os.ReadFile(path)
 	if err != nil {
 		return "", fmt.Errorf("cannot read the schema file: %w", err)
@@ -94,12 +95,12 @@ func protoImports(path, text string, dirs []string) (imports []schema.Import, er
 			return err
 		}
 		for _, name := range names {
-			found := findImport(name, path, dirs)
+			found := FindImport(schema.Protobuf, name, path, dirs)
 			if found == "" {
 				missing = append(missing, name)
 				continue
 			}
-			other, err := readText(found)
+			other, err := ReadSchemaFile(found)
 			if err != nil {
 				return err
 			}
@@ -123,18 +124,23 @@ func protoImports(path, text string, dirs []string) (imports []schema.Import, er
 	return imports, err
 }
 
-// findImport returns the path of a file that the file from imports, or "".
-func findImport(name, from string, dirs []string) string {
+// FindImport returns the path of a file that the file from imports, or "". It looks in dirs and beside
+// from; for Protobuf, also in the directories above.
+func FindImport(kind schema.Type, name, from string, dirs []string) string {
 	if absolute, err := filepath.Abs(from); err == nil {
 		from = absolute
 	}
-	dirs = slices.Clone(dirs)
-	for dir := from; dir != filepath.Dir(dir); dir = filepath.Dir(dir) {
+	dir := filepath.Dir(from)
+	dirs = append(slices.Clip(dirs), dir)
+	for ; kind == schema.Protobuf && dir != filepath.Dir(dir); dir = filepath.Dir(dir) {
 		dirs = append(dirs, filepath.Dir(dir))
 	}
 	for _, dir := range dirs {
 		path := filepath.Join(dir, filepath.FromSlash(name))
-		if info, err := os.Stat(path); err == nil && info.Mode().IsRegular() && path != from { // any error: parents are guesses; a missing import is reported
+		if kind == schema.Protobuf && path == from { // it means another file with its name
+			continue
+		}
+		if info, err := os.Stat(path); err == nil && info.Mode().IsRegular() { // any error: parents are guesses; a missing import is reported
 			return path
 		}
 	}
@@ -148,12 +154,19 @@ func avroImports(text string, dirs []string) (imports []schema.Import, err error
 	var add func(text string) error
 	add = func(text string) error {
 		for _, name := range listAvroNames(text).undefined() {
-			other, err := findAvroType(name, dirs)
+			path, _, err := FindAvroFile(name, dirs)
 			if err != nil {
 				return err
 			}
-			if other == "" || seen[other] {
+			if path == "" {
 				continue // Parse reports it
+			}
+			other, err := ReadSchemaFile(path)
+			if err != nil {
+				return err
+			}
+			if seen[other] {
+				continue
 			}
 			seen[other] = true
 			if err := add(other); err != nil {

@@ -236,6 +236,22 @@ func (c *Client) Delete(ctx context.Context, subject string, number int32, isPer
 	return c.call(ctx, http.MethodDelete, path, nil, new(any))
 }
 
+// ListReferrers returns the versions that reference a version, with only their subjects and numbers.
+func (c *Client) ListReferrers(ctx context.Context, subject string, number int32) (all []Version, err error) {
+	var ids []int32
+	if err := c.get(ctx, fmt.Sprintf("%s/versions/%d/referencedby", subjectPath(subject), number), &ids); err != nil {
+		return nil, err
+	}
+	for _, id := range ids {
+		var versions []Version
+		if err := c.get(ctx, fmt.Sprintf("/schemas/ids/%d/versions", id), &versions); err != nil {
+			return all, err
+		}
+		all = append(all, versions...)
+	}
+	return all, nil
+}
+
 // Level returns the compatibility level of a subject. isOwn is false if it is that of all subjects.
 func (c *Client) Level(ctx context.Context, subject string) (level string, isOwn bool, err error) {
 	var answer struct {

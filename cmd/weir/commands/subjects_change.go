@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"weir/registry/protobuf"
+	"weir/registry/records"
 	"weir/registry/remote"
 	"weir/registry/schema"
 )
@@ -33,7 +34,7 @@ var schemaTypes = map[string]schema.Type{"avro": schema.Avro, ".avsc": schema.Av
 
 // load returns the file of n, after the files that it needs. It leaves mistakes in that file to the registry.
 func (s *Subjects) load(ctx context.Context, n NewSchema) ([]*schemaFile, error) {
-	text, err := readSchemaFile(n.File)
+	text, err := records.ReadSchemaFile(n.File)
 	if err != nil {
 		return nil, err
 	}
@@ -201,8 +202,9 @@ type Deletion struct {
 
 // Delete deletes a subject or one of its versions. Unless that is permanent, records can still be decoded.
 func (s *Subjects) Delete(ctx context.Context, d Deletion) error {
-	number, _ := strconv.ParseInt(d.Version, 10, 32)
-	if d.Version != "" && number < 1 {
+	number, err := strconv.ParseInt(d.Version, 10, 32)
+	isLatest := d.Version != "" && (err != nil || number < 1) // or invalid, which find reports
+	if isLatest {
 		v, err := s.find(ctx, d.Subject, d.Version)
 		if err != nil {
 			return err
@@ -213,39 +215,76 @@ func (s *Subjects) Delete(ctx context.Context, d Deletion) error {
 	if number != 0 {
 		what = fmt.Sprintf("version %d of %s", number, what)
 	}
+	// A user may have Delete without Read, and some registries cannot list schemas.
 	versions, err := s.registry.ListVersions(ctx, d.Subject)
-	if err != nil {
-		return fmt.Errorf("cannot delete %s: %w", what, err)
+	refusal, _ := errors.AsType[*remote.Refusal](err)
+	isUnlisted := refusal != nil && (refusal.Status == http.StatusForbidden || refusal.Status == http.StatusNotFound)
+	if err != nil && (!isUnlisted || s.output.DryRun || isLatest && d.Permanent) {
+		return fmt.Errorf("cannot delete %s, because its versions cannot be listed: %w", what, err)
 	}
 	var numbers []int32
-	isActive := false
+	isActive := isUnlisted
 	for _, v := range versions {
+		if isLatest && d.Permanent && int64(v.Number) > number { // after delete --version latest, it can mean either
+			return fmt.Errorf("version %d of subject %s is deleted, but not permanently, so latest is ambiguous: "+
+				"use --version %[1]d or --version %[3]d", v.Number, d.Subject, number)
+		}
 		if (number == 0 || int64(v.Number) == number) && (d.Permanent || !v.Deleted) {
 			numbers, isActive = append(numbers, v.Number), isActive || !v.Deleted
 		}
 	}
-	if numbers == nil {
+	if numbers == nil && !isUnlisted {
 		return fmt.Errorf("%s does not exist: weir schemas lists the subjects", what)
 	}
-	if isActive && !s.output.DryRun { // a permanent deletion must follow this one
-		if err := s.registry.Delete(ctx, d.Subject, int32(number), false); err != nil {
-			return fmt.Errorf("cannot delete %s: %w", what, err)
-		}
+	if s.output.DryRun {
+		err = s.checkUnreferenced(ctx, d.Subject, numbers)
+	} else {
+		err = s.delete(ctx, d, int32(number), isActive)
+	}
+	const referenceExists = 42206
+	if refusal, ok := errors.AsType[*remote.Refusal](err); ok && refusal.Code == referenceExists {
+		err = cmp.Or(s.checkUnreferenced(ctx, d.Subject, numbers), err)
+	}
+	if err != nil {
+		return fmt.Errorf("cannot delete %s: %w", what, err)
 	}
 	effect := "; existing records can still be decoded"
 	if d.Permanent {
 		effect = " permanently; records that need only these versions can no longer be decoded"
 	}
-	if d.Permanent && !s.output.DryRun {
-		if err := s.registry.Delete(ctx, d.Subject, int32(number), true); err != nil {
-			return fmt.Errorf("%s is deleted, but not permanently: %w", what, err)
-		}
-	}
-	if number == 0 {
+	if number == 0 && !isUnlisted {
 		what += " with " + count(len(numbers), "version")
 	}
 	return s.output.done(s.output.markDryRun(map[string]any{"deleted": d.Subject, "versions": numbers, "permanent": d.Permanent}),
 		"%s %s%s", what, s.output.did("deleted"), effect)
+}
+
+// delete sends the requests of a deletion. A permanent one must follow an ordinary one.
+func (s *Subjects) delete(ctx context.Context, d Deletion, number int32, isActive bool) (err error) {
+	if isActive {
+		err = s.registry.Delete(ctx, d.Subject, number, false)
+	}
+	if !d.Permanent || err != nil && !remote.IsNotFound(err) { // that includes what is deleted already
+		return err
+	}
+	isDeleted := err == nil
+	if err = s.registry.Delete(ctx, d.Subject, number, true); err != nil && isDeleted {
+		err = fmt.Errorf("it is deleted, but not permanently: %w", err)
+	}
+	return err
+}
+
+// checkUnreferenced fails if another subject is known to reference one of the versions.
+func (s *Subjects) checkUnreferenced(ctx context.Context, subject string, numbers []int32) error {
+	for _, number := range numbers {
+		users, _ := s.registry.ListReferrers(ctx, subject, number) // the deletion itself decides
+		for _, v := range users {
+			if v.Subject != subject {
+				return fmt.Errorf("version %d of subject %s references it: delete that first", v.Number, v.Subject)
+			}
+		}
+	}
+	return nil
 }
 
 // Compatibility prints the compatibility level of a subject, after setting it unless level is "".
@@ -256,6 +295,9 @@ func (s *Subjects) Compatibility(ctx context.Context, subject, level string) err
 			"NONE, or default for the registry's level", level)
 	}
 	if _, err := s.registry.GetVersion(ctx, subject, "latest"); remote.IsUnknownSubject(err) {
+		if _, isLevel := schema.ParseLevel(subject); isLevel && level == "" {
+			return fmt.Errorf("specify a subject before the level: weir schemas compatibility SUBJECT %s", subject)
+		}
 		s.output.warn("subject %s does not exist yet", subject)
 	}
 	if level != "" {

@@ -5,11 +5,11 @@ import (
 	"strings"
 
 	"weir/internal/lazyregexp"
+	"weir/registry/remote"
 )
 
-// How Confluent's registry and Weir's write the reasons for an incompatibility.
+// How Confluent's registry and Weir's write what a schema was compared with.
 var (
-	reasonProblem = lazyregexp.New(`(?s)\{errorType: ?.(\w+)., description: ?.(.*?)(?:', additionalInfo: ?'(.*?))?['"]\}`)
 	reasonVersion = lazyregexp.New(`\{oldSchemaVersion: (\d+)\}`)
 	reasonLevel   = lazyregexp.New(`compatibility: '(BACKWARD|FORWARD|FULL)(_TRANSITIVE)?'\}`)
 )
@@ -24,11 +24,11 @@ var levelMeanings = map[string]string{
 func explainReasons(reasons []string) (lines []string) {
 	for _, text := range reasons {
 		text, _, _ = strings.Cut(text, "{oldSchema:") // the whole text of the other version
-		problems := reasonProblem().FindAllStringSubmatch(text, -1)
+		problems := remote.ParseProblems(text)
 		for _, p := range problems {
-			line := cmp.Or(p[2], strings.ToLower(strings.ReplaceAll(p[1], "_", " ")))
-			if strings.Contains(p[3], ": ") { // other details repeat a name
-				line += " (" + p[3] + ")"
+			line := cmp.Or(p.Description, strings.ToLower(strings.ReplaceAll(p.Type, "_", " ")))
+			if strings.Contains(p.Details, ": ") { // other details repeat a name
+				line += " (" + p.Details + ")"
 			}
 			lines = append(lines, line+".")
 		}

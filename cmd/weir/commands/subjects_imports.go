@@ -3,10 +3,8 @@ package commands
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"os"
 	"path"
 	"path/filepath"
 	"slices"
@@ -15,6 +13,7 @@ import (
 	"weir/registry/avro"
 	"weir/registry/jsonschema"
 	"weir/registry/protobuf"
+	"weir/registry/records"
 	"weir/registry/remote"
 	"weir/registry/schema"
 )
@@ -56,14 +55,6 @@ func (f *schemaFile) need(other *schemaFile) {
 func (f *schemaFile) parse() (err error) {
 	f.parsed, err = schemaFormats[f.kind].Parse(f.text, f.imports)
 	return err
-}
-
-func readSchemaFile(name string) (string, error) {
-	data, err := os.ReadFile(name)
-	if err != nil {
-		return "", fmt.Errorf("cannot read the schema file: %w", err)
-	}
-	return strings.TrimPrefix(string(data), "\ufeff"), nil
 }
 
 // importer finds the files that a schema file needs.
@@ -122,19 +113,21 @@ func (im *importer) add(f *schemaFile, name string) (isFound bool, err error) {
 	}
 	other := &schemaFile{kind: f.kind}
 	if f.kind == schema.Avro {
-		other.path, other.Name, err = findAvroFile(name, append(slices.Clip(im.dirs), filepath.Dir(f.path)))
+		other.path, other.Name, err = records.FindAvroFile(name, append(slices.Clip(im.dirs), filepath.Dir(f.path)))
 		other.Subject = other.Name
 	} else {
 		other.Name, other.Subject = name, path.Clean(strings.TrimPrefix(name, "file://"))
-		other.path, err = im.findFile(other.Subject, f)
+		other.path = records.FindImport(f.kind, other.Subject, f.path, im.dirs)
 	}
 	if other.path == "" || err != nil {
 		return false, err
 	}
-	if other.text, err = readSchemaFile(other.path); err != nil {
+	if other.text, err = records.ReadSchemaFile(other.path); err != nil {
 		return false, err
 	}
 	switch known := im.byName[other.Name]; {
+	case other.text == f.text && f.kind == schema.JSONSchema:
+		return false, fmt.Errorf("it refers to itself by its file name, which a registry does not know: remove %s before the #", name)
 	case other.text == f.text: // Avro uses a type before its definition, or a file imports itself
 		return false, nil
 	case known == nil:
@@ -150,81 +143,6 @@ func (im *importer) add(f *schemaFile, name string) (isFound bool, err error) {
 	}
 	f.need(im.byName[other.Name])
 	return true, nil
-}
-
-// findFile looks in the import directories and beside from; for Protobuf, also in the directories above.
-func (im *importer) findFile(name string, from *schemaFile) (string, error) {
-	dir, err := filepath.Abs(filepath.Dir(from.path))
-	dirs := append(slices.Clip(im.dirs), dir)
-	for ; from.kind == schema.Protobuf && dir != filepath.Dir(dir); dir = filepath.Dir(dir) {
-		dirs = append(dirs, filepath.Dir(dir))
-	}
-	for _, dir := range dirs {
-		file := filepath.Join(dir, filepath.FromSlash(name))
-		if info, err := os.Stat(file); err == nil && info.Mode().IsRegular() { // any error: a missing import is reported
-			return file, nil
-		}
-	}
-	return "", err
-}
-
-// findAvroFile returns the .avsc file that defines a type, and its first type. A file that begins with the type
-// takes precedence over those that nest it.
-func findAvroFile(name string, dirs []string) (file, first string, err error) {
-	for _, dir := range dirs {
-		entries, err := os.ReadDir(dir)
-		if err != nil {
-			return "", "", err
-		}
-		byFirst := map[bool][]string{}
-		for _, e := range entries {
-			if e.IsDir() || !strings.EqualFold(filepath.Ext(e.Name()), ".avsc") {
-				continue
-			}
-			text, err := readSchemaFile(filepath.Join(dir, e.Name()))
-			if err != nil {
-				return "", "", err
-			}
-			var root any
-			_ = json.Unmarshal([]byte(text), &root) // an invalid file defines nothing
-			if names := avroDefinitions(root, ""); slices.Contains(names, name) {
-				byFirst[names[0] == name], first = append(byFirst[names[0] == name], filepath.Join(dir, e.Name())), names[0]
-			}
-		}
-		files := byFirst[false]
-		if len(byFirst[true]) > 0 {
-			files, first = byFirst[true], name
-		}
-		if len(files) > 1 {
-			return "", "", fmt.Errorf("type %s is defined in %s: add --import-dir with only one of them", name,
-				strings.Join(files, " and "))
-		} else if len(files) == 1 {
-			return files[0], first, nil
-		}
-	}
-	return "", "", nil
-}
-
-// avroDefinitions returns the full names of the types that a part of a schema defines.
-func avroDefinitions(node any, namespace string) (names []string) {
-	parts, _ := node.([]any)
-	if object, ok := node.(map[string]any); ok {
-		parts = []any{object["type"], object["fields"], object["items"], object["values"]}
-		switch name, _ := object["name"].(string); object["type"] {
-		case "record", "error", "enum", "fixed":
-			if own, ok := object["namespace"].(string); ok {
-				namespace = own
-			}
-			if namespace != "" && !strings.Contains(name, ".") {
-				name = namespace + "." + name
-			}
-			names, namespace = []string{name}, name[:max(0, strings.LastIndexByte(name, '.'))]
-		}
-	}
-	for _, part := range parts {
-		names = append(names, avroDefinitions(part, namespace)...)
-	}
-	return names
 }
 
 // compareHere does what the registry's check does, for a file with imports that the registry does not have.
