@@ -181,7 +181,7 @@ func (l *factList) addAssignments(g *Group, answers map[Reader]Answer) {
 			if p.Committed < 0 && a.End > a.Start {
 				uncommitted[p.Topic], clients[p.Topic] = append(uncommitted[p.Topic], p.Index), m.Client
 			}
-			if h := a.Hold; h != nil {
+			if h := a.Hold; h != nil && p.Committed <= h.First { // otherwise it holds another with this client id
 				f := HeldBack(Transaction{p.Partition, h.ProducerID, h.First}, h.Producer, h.Age, m.Client)
 				f.Group = g.ID
 				l.add(f)

@@ -2,6 +2,7 @@ package findings
 
 import (
 	"fmt"
+	"strings"
 	"time"
 )
 
@@ -53,6 +54,9 @@ func (r *Rules) checkPending(p *position, a *Answer, elapsed time.Duration) {
 
 // addPending adds one fact for each topic in which a member of the group has stopped.
 func (r *Rules) addPending(l *factList, g *Group, answers map[Reader]Answer) {
+	if strings.HasPrefix(g.ID, "console-consumer-") {
+		return // without --group, kafka-console-consumer makes up this name and never commits
+	}
 	for i := range g.Members {
 		m := &g.Members[i]
 		var found []Finding

@@ -101,6 +101,50 @@ func TestHealthyConsumersHaveNoProblem(t *testing.T) {
 	}
 }
 
+func TestConsoleConsumerHasNoProblem(t *testing.T) {
+	s := newGroupScene(t, -1, 5)
+	s.group.ID, s.answer.DeliveredTo = "console-consumer-4711", 5
+	s.NoteOffsetFetch(s.now, s.group.ID, rdClient, 1, orders, -1)
+	s.NoteLookup(s.now, NewReader(rdClient, orders), -1)
+	s.NoteFetch(s.now, NewReader(rdClient, orders), 0)
+	s.run(2*time.Minute, 0)
+	if got := s.report().Problems(s.group.ID, []string{"orders"}); got != nil {
+		t.Errorf("got the problems %q", got)
+	}
+}
+
+// A group that reads with read_uncommitted, Java's default, gets past an open transaction.
+func TestOpenTransactionMarksOnlyGroupsThatWait(t *testing.T) {
+	warning := HeldBack(Transaction{orders, 7, 3}, Producer{}, time.Minute, rdClient)
+	fact := warning
+	fact.Severity, fact.Group = Fact, "waiting"
+	for _, c := range []struct {
+		all   []Finding
+		group string
+		want  []string
+	}{
+		{[]Finding{warning, fact}, "waiting", []string{"open-transaction"}},
+		{[]Finding{warning, fact}, "reading", nil},
+		{[]Finding{fact}, "waiting", nil}, // the transaction has just begun
+	} {
+		if got := NewReport(c.all, nil).Problems(c.group, []string{"orders"}); !slices.Equal(got, c.want) {
+			t.Errorf("group %s with %d findings: got %q, want %q", c.group, len(c.all), got, c.want)
+		}
+	}
+}
+
+// Consumers on one host share librdkafka's default client id, whatever their isolation level.
+func TestGroupPastOpenTransactionDoesNotWait(t *testing.T) {
+	for committed, want := range map[int64]bool{-1: true, 3: true, 4: false} {
+		s := newGroupScene(t, committed, 4)
+		s.answer.Hold = &Hold{First: 3}
+		s.run(time.Second, 0)
+		if got := slices.ContainsFunc(s.report().All, func(f Finding) bool { return f.Name == OpenTransaction }); got != want {
+			t.Errorf("committed %d: the group has the fact: %t, want %t", committed, got, want)
+		}
+	}
+}
+
 func TestLoopIsReportedOnce(t *testing.T) {
 	s := newGroupScene(t, 2, 5)
 	s.answer.DeliveredTo = 5

@@ -15,6 +15,7 @@ import (
 type Report struct {
 	All   []Finding          // warnings, then notices, then facts
 	users map[[2]string]bool // by group and client
+	held  map[[3]string]bool // by group, topic and producer id: a member waits for that open transaction
 }
 
 // clientInstance returns an Instance from which a Report can tell the client. kind has no spaces.
@@ -23,7 +24,7 @@ func clientInstance(kind string, c Client) string { return kind + " " + c.String
 // NewReport combines what the brokers have returned, and modifies all. It calls topics, for the sorted
 // names that the user may see, only if a topic is missing.
 func NewReport(all []Finding, topics func() []string) Report {
-	r, subscribed := Report{users: map[[2]string]bool{}}, map[[2]string]bool{}
+	r, subscribed := Report{users: map[[2]string]bool{}, held: map[[3]string]bool{}}, map[[2]string]bool{}
 	stuck, warned := map[[2]string]bool{}, map[[3]string]bool{} // by group, topic and evidence
 	for _, f := range all {
 		if f.Name == StuckOffset || f.Name == RepeatedDelivery {
@@ -31,6 +32,9 @@ func NewReport(all []Finding, topics func() []string) Report {
 		}
 		if f.Name == StuckOffset {
 			warned[[3]string{f.Group, f.Topic, f.Evidence}] = true
+		}
+		if f.Name == OpenTransaction && f.Group != "" {
+			r.held[[3]string{f.Group, f.Topic, f.Instance}] = true
 		}
 		if f.Name == usesGroup {
 			r.users[[2]string{f.Group, f.Instance}] = true
@@ -86,7 +90,10 @@ func (r Report) Problems(group string, topics []string) (names []string) {
 	for i := range r.All {
 		f := &r.All[i]
 		isProblem := f.Severity == Warning || f.Group != "" && slices.Contains(blocking, f.Name)
-		if isProblem && r.concerns(f, group, topics) && !slices.Contains(names, string(f.Name)) {
+		if !isProblem || !r.concerns(f, group, topics) || slices.Contains(names, string(f.Name)) {
+			continue
+		}
+		if f.Name != OpenTransaction || r.held[[3]string{group, f.Topic, f.Instance}] {
 			names = append(names, string(f.Name))
 		}
 	}
