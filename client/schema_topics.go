@@ -18,11 +18,12 @@ import (
 // SchemaLoss is the consequence of deleting a schema registry's topic or its records.
 const SchemaLoss = "after the registry restarts, existing records that use the deleted schemas can no longer be decoded"
 
+// DefaultSchemaTopic is the default of kafkastore.topic, in Weir's registry and in Confluent's.
+const DefaultSchemaTopic = "_schemas"
+
 const (
-	// defaultSchemaTopic is the default of kafkastore.topic, in Weir's registry and in Confluent's.
-	defaultSchemaTopic = "_schemas"
-	probedAtOnce       = 8
-	maxProbedBatch     = 4 << 20 // bytes after decompression
+	probedAtOnce   = 8
+	maxProbedBatch = 4 << 20 // bytes after decompression
 )
 
 // FindSchemaTopics returns the topics in which a schema registry is known to store its schemas.
@@ -41,7 +42,7 @@ func (c *Client) FindSchemaTopics(ctx context.Context, names ...string) (found [
 	slots := make(chan struct{}, probedAtOnce)
 	var running sync.WaitGroup
 	for i, name := range names {
-		if name == defaultSchemaTopic {
+		if name == DefaultSchemaTopic {
 			stores[i] = !errors.Is(topics[name].Err, kerr.UnknownTopicOrPartition)
 		} else if len(topics[name].Partitions) == 1 {
 			slots <- struct{}{}

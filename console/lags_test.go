@@ -80,3 +80,11 @@ func TestPagesAgreeOnLag(t *testing.T) {
 	s.contains(s.get("/group?id=g", 200), "orders 0 150 out of range 2 unknown")
 	s.contains(s.source("/groups", 200), `class="state troubled"`)
 }
+
+func TestListMarksTopicOfRegistry(t *testing.T) {
+	s := start(t)
+	s.create("_schemas", 1)
+	s.create("schemas", 1)
+	s.awaitText("/", "_schemas schema registry 0")
+	s.awaitText("/", " schemas 0")
+}

@@ -32,6 +32,9 @@ type topicRow struct {
 	ends                 int64 // the sum of the next offsets
 }
 
+// HasSchemas reports whether the topic has the name that schema registries use by default.
+func (r topicRow) HasSchemas() bool { return r.Name == client.DefaultSchemaTopic }
+
 // Registered returns the number of running brokers and of stopped brokers that still have replicas.
 func (o *overview) Registered() int { return o.Brokers + o.Missing }
 

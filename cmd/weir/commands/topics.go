@@ -113,6 +113,9 @@ func (s *Session) Topics(ctx context.Context) error {
 		}
 		t.rows = append(t.rows, row)
 	}
+	if topics.Has(client.DefaultSchemaTopic) && Terminal(s.Out) {
+		t.footer = "\nThe schema registry stores its schemas in " + client.DefaultSchemaTopic + ".\n"
+	}
 	return s.print(t)
 }
 
