@@ -74,7 +74,10 @@ func (s *Session) ResetGroup(ctx context.Context, r Reset) error {
 // offsetChanges returns the changes in the topics of r.
 func (s *Session) offsetChanges(ctx context.Context, r Reset, committed map[client.TopicPartition]int64) ([]offsetChange, error) {
 	var partitions []client.TopicPartition
-	for _, topic := range r.Topics {
+	for i, topic := range r.Topics {
+		if slices.Contains(r.Topics[:i], topic) {
+			continue // brokers reject a request that has a partition twice
+		}
 		_, indexes, err := s.partitionsOf(ctx, topic, r.Partitions)
 		if err != nil {
 			return nil, err
