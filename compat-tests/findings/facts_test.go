@@ -138,5 +138,6 @@ func TestListMarksOnlyTheHandlerThatHangs(t *testing.T) {
 	python := librdkafka(t, seeds)
 	python("consume", "working", "orders", "steady")
 	python("consume", "hanging", "orders", "hangs")
-	awaitOutput(t, `hanging .* uncommitted-delivery\nworking +Stable +at least \d+\n`, "groups", "-b", seeds)
+	awaitOutput(t, `"problem": "uncommitted-delivery"\s+},\s+{\s+"name": "working",\s+"state": "Stable",\s+"lag": [1-9]\d*,\s+"error": ".*"\s+}`,
+		"groups", "--json", "-b", seeds)
 }

@@ -79,7 +79,11 @@ func (s *Session) Groups(ctx context.Context) error {
 			s.warn("the exact lag of group %s is unknown: %s", g.ID, r.Err)
 		}
 		rows = append(rows, r)
-		t.addRow(r.Problem, r.Name, r.State, client.FormatLag(r.Lag, groupLag.IsExact(), offsetText))
+		lag := "unknown" // scripts need one word
+		if groupLag.IsExact() || Terminal(s.Out) {
+			lag = client.FormatLag(r.Lag, groupLag.IsExact(), offsetText)
+		}
+		s.addRow(&t, "group "+g.ID, r.Problem, r.Name, r.State, lag)
 	}
 	t.values = rows
 	t.bad = func(row []string) bool { return row[1] == "Dead" || len(row) > 3 }
@@ -161,7 +165,8 @@ func (s *Session) Group(ctx context.Context, name string) error {
 		if p.OutOfRange {
 			problem = "offset out of range"
 		}
-		t.addRow(problem, p.Topic, strconv.Itoa(int(p.Partition)), committed, offsetText(p.End), offsetText(p.Lag))
+		s.addRow(&t, fmt.Sprintf("partition %d of topic %s", p.Partition, p.Topic), problem,
+			p.Topic, strconv.Itoa(int(p.Partition)), committed, offsetText(p.End), offsetText(p.Lag))
 	}
 	t.bad = func(row []string) bool { return len(row) > 5 }
 	members, rows := memberTable(l.Members)

@@ -53,7 +53,7 @@ func TestWithoutLeader(t *testing.T) {
 		"SERVER: topic gone, 1 partition\n\nPARTITION  LEADER  REPLICAS  IN SYNC  FIRST OFFSET  NEXT OFFSET\n"+
 			"0          none    3                  unknown       unknown\n")
 	sh.want(sh.session(func(ctx context.Context, s *Session) error { return s.Groups(ctx) }),
-		"SERVER: 1 group\n\nGROUP    STATE  LAG      PROBLEM\nbilling  Empty  unknown  1 end offset unknown\n")
+		"SERVER: 1 group\n\nGROUP    STATE  LAG\nbilling  Empty  unknown\n")
 	got = sh.session(func(ctx context.Context, s *Session) error { return s.Group(ctx, "billing") })
 	if !strings.Contains(got, "the end offset of 1 partition is unknown") {
 		t.Errorf("group:\n%s", got)

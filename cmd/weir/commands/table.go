@@ -22,10 +22,15 @@ type table struct {
 	footer  string                  // printed last, as it is
 }
 
-// addRow adds a row to a table that has a last column PROBLEM only if a row has a problem.
-func (t *table) addRow(problem string, cells ...string) {
-	if problem != "" {
+// addRow adds a row about a subject. A terminal gets its problem, if any, in a last column PROBLEM.
+// Scripts split rows at white space, so for them it is a warning.
+func (s *Session) addRow(t *table, subject, problem string, cells ...string) {
+	switch {
+	case problem == "" || s.JSON:
+	case Terminal(s.Out):
 		t.columns, cells = append(t.columns[:len(cells)], "PROBLEM"), append(cells, problem)
+	default:
+		s.warn("%s: %s", subject, problem)
 	}
 	t.rows = append(t.rows, cells)
 }
