@@ -193,21 +193,21 @@ func TestFindingsCountOnlyExpiredRecords(t *testing.T) {
 	}
 }
 
-func TestFindingsAboutPlainProducers(t *testing.T) {
+func TestFindingsAboutPlainProducersAndTheControlAPI(t *testing.T) {
 	b := brokertest.Start(t)
 	kafka, view := brokertest.Control(t, b), viewFindings(t, b.Addr())
 	kafka.CreateTopic(brokertest.Topic{Name: "orders", Partitions: 3})
-	java := newClient(t, b.Addr(), kgo.ClientID("java"), kgo.RecordPartitioner(kgo.ManualPartitioner()))
 	for i := range 100 {
 		r := order("tea")
 		r.Key = fmt.Append(nil, i)
-		mustSucceed(t, java.ProduceSync(t.Context(), &kgo.Record{Topic: "orders", Key: r.Key, Partition: partitioner.Murmur2(r.Key, 3)}).FirstErr())
+		kafka.Produce("orders", r)
 		c := newClient(t, b.Addr(), kgo.DisableIdempotentWrite(), kgo.RecordPartitioner(kgo.ManualPartitioner()))
 		mustSucceed(t, c.ProduceSync(t.Context(), &kgo.Record{Topic: "orders", Key: r.Key, Partition: partitioner.CRC32(r.Key, 3)}).FirstErr())
 		c.Close()
 	}
 	view.await(true, "notice producer-churn")
-	view.await(true, "warning mixed-partitioners", `client "java"`, "CRC32")
+	view.await(true, "warning mixed-partitioners", "the control API", "crc32")
+	view.await(false, "mixed-partitioners", "For client")
 }
 
 func TestFactsAfterARestart(t *testing.T) {

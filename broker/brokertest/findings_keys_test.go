@@ -20,19 +20,12 @@ func TestRecordsWrittenByHandDoNotBlameTheApplication(t *testing.T) {
 			mustSucceed(t, c.ProduceSync(t.Context(), &kgo.Record{Topic: topic, Key: key, Partition: k.Partition(key, 3)}).FirstErr())
 		}
 	}
-	kafka := brokertest.Control(t, b)
-	kafka.CreateTopic(brokertest.Topic{Name: "control", Partitions: 3})
-	write("control", "rdkafka", partitioner.Librdkafka)
-	for i := range 10 {
-		kafka.Produce("control", brokertest.NewRecord{Key: fmt.Append(nil, i)})
-	}
 	for _, id := range []string{"weir", findings.ConsoleClientID, "service"} {
-		kafka.CreateTopic(brokertest.Topic{Name: id, Partitions: 3})
+		brokertest.Control(t, b).CreateTopic(brokertest.Topic{Name: id, Partitions: 3})
 		write(id, "rdkafka", partitioner.Librdkafka)
 		write(id, id, partitioner.Java)
 	}
 	view := viewFindings(t, b.Addr())
 	view.await(true, "mixed-partitioners", `"service"`) // the earlier samples have been evaluated too
 	view.await(false, "mixed-partitioners", `client "weir`)
-	view.await(false, "mixed-partitioners", "the control API")
 }

@@ -96,10 +96,10 @@ func (o *Observer) addUse(u findings.ProducerUse) {
 	}
 }
 
-// isHandWritten reports whether a client is one of the everyday commands, the console or the control API. A record
-// that a person or a test writes there is no reason to change an application's partitioner, which would move all its keys.
+// isHandWritten reports whether a client is one of the everyday commands or the console. A record that a
+// person writes there is no reason to change an application's partitioner, which would move all its keys.
 func isHandWritten(c findings.Client) bool {
-	return c.Software == findings.ControlSoftware || c.IsWeir() && (c.ID == "weir" || c.ID == findings.ConsoleClientID)
+	return c.IsWeir() && (c.ID == "weir" || c.ID == findings.ConsoleClientID)
 }
 
 // sampleKeys reads the keys of batches. Small batches come first, so that a bulk producer cannot use

@@ -180,19 +180,22 @@ func splitKey(other, w *writer) (f Finding, ok bool) {
 				Evidence: fmt.Sprintf("The same key went to two partitions: %s put it in partition %d (offset %d), "+
 					"as %s does, and %s in partition %d (offset %d), as %s does.", other.Client, a.Partition, a.Offset,
 					hashes[other.hash()], w.Client, w.Keys[i].Partition, w.Keys[i].Offset, hashes[w.hash()]),
-				Fix: "Use one partitioner." + other.advice() + w.advice(),
+				Fix: "Use one partitioner." + partitionerAdvice(other, w),
 			}, true
 		}
 	}
 	return f, false
 }
 
-func (w *writer) advice() string {
-	switch {
-	case w.Client.Software == ControlSoftware:
-		return " The test's produce call takes a partition, or a partitioner: murmur2, or crc32 as in librdkafka."
-	case w.NotMurmur2:
-		return fmt.Sprintf(" For %s, %s.", w.Client, murmur2Advice.to(w.Client))
+// partitionerAdvice never tells an application to follow a test, because that would move all its keys.
+func partitionerAdvice(writers ...*writer) (advice string) {
+	for _, w := range writers {
+		if w.Client.Software == ControlSoftware {
+			return " The test's produce call takes a partition, or a partitioner: murmur2, or crc32 as in librdkafka."
+		}
+		if w.NotMurmur2 {
+			advice += fmt.Sprintf(" For %s, %s.", w.Client, murmur2Advice.to(w.Client))
+		}
 	}
-	return ""
+	return advice
 }
