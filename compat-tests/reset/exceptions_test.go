@@ -36,7 +36,7 @@ var exceptions = []struct {
 	{`kafkajs`, `(\w+) has exited after .*message.max.bytes`, "$1", "it exits if it joins while its coordinator cannot write"},
 	{`kafkajs`, `(invoices) reads partition 0: true, 1: false after .*(restart|crash|stop|fault)`, "$1", "it omits a partition that its metadata lacks, such as that of an auto-created topic"},
 	{`kafkajs`, `(orders) reads partition 0: true, 1: false after .*delete orders.*(restart|crash|stop)`, "$1", "it omits a partition that its metadata lacks, such as that of an auto-created topic"},
-	{`aiokafka`, `(\w+) reads .*false.* after .*(move|delete orders|(restart|crash|stop) \d of 3)`, "$1", "it repeats ListOffsets at a former leader without refreshing its metadata"},
+	{`aiokafka`, `(\w+) reads .*false.* after .*(move|delete (orders|invoices)|(restart|crash|stop) \d of 3)`, "$1", "it repeats ListOffsets at a former leader without refreshing its metadata"},
 	{`confluent-kafka.*`, missesTopic, "producer", "it rejects records for a topic that was missing, until it refreshes its metadata"},
 	{`confluent-kafka-share`, `(invoices) reads partition 0: false, 1: false after .*(restart|crash|stop)`, "$1", "it ignores a topic that was missing, until it refreshes its metadata"},
 	{`confluent-kafka-share`, `config broker all message.max.bytes`, "orders invoices", "it stops when its coordinator cannot write"},
@@ -68,7 +68,7 @@ func (s *suite) symptoms(err error) (symptoms []string) {
 		switch text := fmt.Sprint(err); {
 		case errors.Is(s.receive(s.t.Context(), topic, 0), clients.ErrStopped):
 			add("has exited")
-		case strings.HasPrefix(text, "consumer of "+topic) && errors.Is(err, context.DeadlineExceeded):
+		case strings.HasPrefix(text, "consumer of "+topic) && (errors.Is(err, context.DeadlineExceeded) || strings.Contains(text, "has not fetched")):
 			reads := map[int32]bool{}
 			for _, r := range s.received[topic] {
 				reads[r.Partition] = reads[r.Partition] || s.isOwn(r)

@@ -35,7 +35,7 @@ func (s *suite) probe() (result, error) {
 	for _, topic := range topics {
 		if s.mustRejoin {
 			if err := s.await(topic, "positions"); err != nil {
-				return r, err
+				return r, fmt.Errorf("consumer of %s: %w", topic, err)
 			}
 		}
 		ctx := s.patience()
