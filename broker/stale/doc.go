@@ -42,6 +42,8 @@
 // Without an epoch, an old offset passes in these cases:
 //
 //   - The application commits an old record's offset after its client has prefetched the new log that far.
+//   - The same happens when a client retries a commit, unless it has failed twice for a missing partition.
+//     After one failure, the next test's commit of that offset looks the same.
 //   - Two consumers of a partition share a client id, and only one has noticed the reset. A new commit can
 //     then be dropped too.
 //   - A consumer without a group has no open connection during the reset.

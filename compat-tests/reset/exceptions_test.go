@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"regexp"
 	"strings"
+	"time"
 
 	"weir-compat/internal/clients"
 )
@@ -37,6 +38,7 @@ var exceptions = []struct {
 	{`kafkajs`, `(invoices) reads partition 0: true, 1: false after .*(restart|crash|stop|fault)`, "$1", "it omits a partition that its metadata lacks, such as that of an auto-created topic"},
 	{`kafkajs`, `(orders) reads partition 0: true, 1: false after .*delete orders.*(restart|crash|stop)`, "$1", "it omits a partition that its metadata lacks, such as that of an auto-created topic"},
 	{`aiokafka`, `(\w+) reads .*false.* after .*(move|delete (orders|invoices)|(restart|crash|stop) \d of 3)`, "$1", "it repeats ListOffsets at a former leader without refreshing its metadata"},
+	{`aiokafka`, `has just deleted (orders|invoices)`, "$1", "its first retry of a commit looks like a new commit"},
 	{`confluent-kafka.*`, missesTopic, "producer", "it rejects records for a topic that was missing, until it refreshes its metadata"},
 	{`confluent-kafka-share`, `(invoices) reads partition 0: false, 1: false after .*(restart|crash|stop)`, "$1", "it ignores a topic that was missing, until it refreshes its metadata"},
 	{`confluent-kafka-share`, `config broker all message.max.bytes`, "orders invoices", "it stops when its coordinator cannot write"},
@@ -55,6 +57,9 @@ func (s *suite) resetsAllMembers() bool {
 // next probe first waits for their positions.
 var evicts = regexp.MustCompile(`rewind (orders|invoices)`)
 
+// twoRetries is how long aiokafka needs to notice a deletion, and to fail two commits.
+const twoRetries = 300 * time.Millisecond
+
 // symptoms returns those in a probe's error, which may be nil, and in the consumers.
 func (s *suite) symptoms(err error) (symptoms []string) {
 	if errors.Is(err, errOnePartition) {
@@ -62,6 +67,9 @@ func (s *suite) symptoms(err error) (symptoms []string) {
 	}
 	if strings.Contains(fmt.Sprint(err), "send to invoices: KafkaException(KafkaError{code=_UNKNOWN_TOPIC,") {
 		return []string{missesTopic}
+	}
+	if s.deleted != "" && err == nil && time.Since(s.deletedAt) < twoRetries {
+		symptoms = append(symptoms, "has just deleted "+s.deleted)
 	}
 	for topic := range s.consumers {
 		add := func(what string) { symptoms = append(symptoms, fmt.Sprint(topic, " ", what, " after ", s.sinceProbe)) }

@@ -33,6 +33,9 @@ func (s *suite) step(step string) error {
 		return s.create(name, n)
 	case "delete": // TOPIC
 		_, err := s.admin.DeleteTopic(ctx, name)
+		if name != scratch {
+			s.deleted, s.deletedAt = name, time.Now()
+		}
 		return err
 	case "grow": // TOPIC PARTITIONS
 		results, err := s.admin.UpdatePartitions(ctx, n, name)

@@ -87,6 +87,8 @@ type suite struct {
 	received   map[string][]clients.Record  // by topic, since the last reset
 	mustRejoin bool                         // the next probe waits for the consumers' positions
 	sinceProbe []string                     // the steps
+	deleted    string                       // the last topic with a consumer that a step has deleted
+	deletedAt  time.Time
 
 	history [][]string // the steps and errors of each test, including the probes
 }
