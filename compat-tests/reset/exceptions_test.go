@@ -76,7 +76,7 @@ func (s *suite) symptoms(err error) (symptoms []string) {
 		switch text := fmt.Sprint(err); {
 		case errors.Is(s.receive(s.t.Context(), topic, 0), clients.ErrStopped):
 			add("has exited")
-		case strings.HasPrefix(text, "consumer of "+topic) && (errors.Is(err, context.DeadlineExceeded) || strings.Contains(text, "has not fetched")):
+		case strings.HasPrefix(text, "consumer of "+topic) && (errors.Is(err, context.DeadlineExceeded) || strings.Contains(text, "to have fetch positions")):
 			reads := map[int32]bool{}
 			for _, r := range s.received[topic] {
 				reads[r.Partition] = reads[r.Partition] || s.isOwn(r)
