@@ -199,7 +199,7 @@ func TestErrorsAreOneLine(t *testing.T) {
 			"weir: open /no/such/file: no such file or directory\n"},
 		{"no value", []string{"config", "print", "--set", "x"}, "weir: --set x: must be key=value\n"},
 		{"unknown command", []string{"brokr"}, "weir: unknown command \"brokr\" for \"weir\": did you mean broker?\n"},
-		{"unknown flag", []string{"broker", "--port", "1"}, "weir: unknown flag: --port\n"},
+		{"unknown flag", []string{"broker", "--colour", "1"}, "weir: unknown flag: --colour\n"},
 		{"unknown sub-command", []string{"config", "show"}, "weir: unknown command \"show\" for \"weir config\"\n"},
 		{"no such file, without --config", []string{"broker", "/none"},
 			"weir: open /none: no such file or directory\n"},
