@@ -231,6 +231,9 @@ func TestFilterAndDestination(t *testing.T) {
 func TestFailuresAreRetried(t *testing.T) {
 	b := start(t)
 	b.create("small", 1, "max.message.bytes=20000", "cleanup.policy=compact")
+	testwait.Condition(t, "a commit, which creates __consumer_offsets", func() bool {
+		return b.admin.CommitAllOffsets(t.Context(), "other", kadm.Offsets{"orders": {0: {Topic: "orders", LeaderEpoch: -1}}}) == nil
+	})
 	noise := make([]byte, 40000)
 	b.must(rand.NewChaCha8([32]byte{}).Read(noise))
 	b.write(dead("plain"), from("dead", 0, "loop"), from("__consumer_offsets", 0, "x"), from("small", 0, ""),
