@@ -12,7 +12,7 @@ import (
 )
 
 // A symptom stands for a step in the table, if no step predicts it. A probe that fails with one is repeated
-// once, with the restarted client. Those of a consumer are its topic, what is wrong, "after", and the steps
+// with the restarted client. Those of a consumer are its topic, what is wrong, "after", and the steps
 // since the last probe.
 const (
 	usesOnePartition = "the producer has used only the first partition" // any client can auto-create a topic

@@ -127,7 +127,11 @@ func (s *suite) run(script string, want result) {
 			steps = nil
 		case "probe":
 			got, err := s.probe()
-			if symptoms := s.symptoms(err); err != nil && len(s.excepted(symptoms)) > 0 {
+			for range 2 { // a probe ends at its first symptom, but the producer and a consumer can each have one
+				symptoms := s.symptoms(err)
+				if err == nil || len(s.excepted(symptoms)) == 0 {
+					break
+				}
 				s.reset(symptoms)
 				s.note("probe")
 				got, err = s.probe()
