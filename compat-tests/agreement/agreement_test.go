@@ -134,6 +134,9 @@ func TestAgreement(t *testing.T) {
 			s.fallBehind(t, library.client)
 			for _, task := range tasks {
 				for _, f := range []frontEnd{commands{b}, console{b}, s.control} {
+					if f == s.control && strings.HasPrefix(task.name, "search") { // the control API has no filters
+						continue
+					}
 					t.Run(task.name+"/"+strings.TrimPrefix(fmt.Sprintf("%T", f), "agreement."), func(t *testing.T) { task.run(t, f, s) })
 				}
 			}

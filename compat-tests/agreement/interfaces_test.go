@@ -166,7 +166,7 @@ func (c control) call(t *testing.T, operation, format string, args ...any) []byt
 
 func (c control) keys(t *testing.T, topic, where string) (keys []string) {
 	if where != "" {
-		t.Skip("the control API has no filters")
+		t.Fatal("the control API has no filters")
 	}
 	body := c.call(t, "/records/read", `{"topic":%q,"form":"readable"}`, topic)
 	for _, r := range decode[struct {
