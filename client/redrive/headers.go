@@ -34,7 +34,7 @@ var (
 	cloudStream = &framework{origins: []string{"x-original-"}, isBinary: true,
 		added: []string{"x-original-topic", "x-original-partition", "x-original-offset", "x-original-timestamp",
 			"x-exception-fqcn", "x-exception-message", "x-exception-stacktrace"}}
-	// SmallRye puts its headers before those of the record. After retries, the last origin is the main topic.
+	// SmallRye puts its headers before the record's own. After retries, the last origin is the main topic.
 	smallRye = &framework{origins: []string{"dead-letter-"}, usesFirst: true,
 		added: []string{"dead-letter-", unreadPrefix}}
 	smallRyeRetry = &framework{origins: []string{"delayed-retry-"}, added: []string{"delayed-retry-", unreadPrefix}}

@@ -84,7 +84,7 @@ func (r Report) concerns(f *Finding, group string, topics []string) bool {
 	return f.Name == OpenTransaction && slices.Contains(topics, f.Topic)
 }
 
-// Problems returns the names with which lists mark a group: those of its warnings, and of whatever says
+// Problems returns the names with which lists mark a group: its warnings, and whatever says
 // that it does not get through its records. Other notices and facts are common in healthy groups.
 func (r Report) Problems(group string, topics []string) (names []string) {
 	for i := range r.All {

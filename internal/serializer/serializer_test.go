@@ -2,7 +2,7 @@ package serializer
 
 import "testing"
 
-// The bytes are those of Java's ByteBuffer, Double.doubleToLongBits and UUID.toString.
+// The bytes come from Java's ByteBuffer, Double.doubleToLongBits and UUID.toString.
 func TestFormats(t *testing.T) {
 	const id = "123e4567-e89b-42d3-a456-426614174000"
 	for _, c := range []struct {

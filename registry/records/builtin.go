@@ -54,7 +54,7 @@ func (c Codec) IsLong(r *kgo.Record, p Part, err error) bool {
 
 var errForValues = errors.New("it is registered only for values")
 
-// isForValues reports whether all subjects of a schema are known to be those of values. The last three
+// isForValues reports whether all subjects of a schema are known to be value subjects. The last three
 // bytes of a long often are valid data of the schema that its first five seem to name.
 func (r *Registry) isForValues(ctx context.Context, id int32) bool {
 	r.lock.Lock()

@@ -27,7 +27,7 @@ func TestRegistryBeforePermissions(t *testing.T) {
 	}
 }
 
-// permissions are those of a user: "READ orders" for a topic.
+// permissions are a user's permissions: "READ orders" for a topic.
 type permissions string
 
 // May implements registry.User.
