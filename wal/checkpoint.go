@@ -53,6 +53,9 @@ func (j *journal) writeStates(sts map[string]state) error {
 			continue
 		}
 		st.hints = maps.Clone(st.hints)
+		if st.source != nil {
+			st.source.addProposedStart(&st)
+		}
 		st.source = nil
 		j.dropState(name)
 		j.states[name] = &st

@@ -14,7 +14,7 @@
 //  1. Log.cleaning, which is only tried, or Dir.checkpointing.
 //  2. The right to sync: flusher.busy, which flusher.blockSyncs takes.
 //  3. Log.side and Log.mu. Only a goroutine that has 2 may hold both, and so in either order:
-//     compaction takes side first, saveAll takes mu first.
+//     compaction takes side first, saveAll takes mu first. Then flusher.snapshots.
 //  4. A slot of Dir.loads, then segment.load.
 //  5. pins.mu, then segment.fdMu, then clockCache.admitting.
 //  6. Log.syncing, then Dir.rootSync.

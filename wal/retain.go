@@ -1,46 +1,5 @@
 package wal
 
-import (
-	"fmt"
-)
-
-// SetStart durably moves the log start offset forward, and deletes the files that are completely
-// below it. It does nothing if offset is not above the current start.
-func (l *Log) SetStart(offset int64) error {
-	if err := l.ensureLoaded(); err != nil {
-		return err
-	}
-	defer l.flush.blockSyncs()()
-	if err := l.checkUsable(); err != nil {
-		return err
-	}
-	old := l.start.Load()
-	if offset <= old {
-		return nil
-	}
-	if end := l.end.Load(); offset > end {
-		return fmt.Errorf("%s: start %d beyond the end %d: %w", l.path, offset, end,
-			ErrOffsetOutOfRange)
-	}
-	raiseTo(&l.start, offset)
-	err := l.saveState()
-	if err != nil {
-		l.start.CompareAndSwap(offset, old)
-		return l.fail("advance the start offset of", err)
-	}
-	l.mu.Lock()
-	segs := l.view.Load().segs
-	n := 0
-	for n < len(segs)-1 && segs[n+1].base <= offset {
-		n++
-	}
-	gone := l.cutFront(n)
-	l.trimAborted()
-	l.copyStart(offset, false)
-	l.mu.Unlock()
-	return l.fail("delete segments of", l.unlinkSegments(gone))
-}
-
 // Retain deletes whole files, oldest first, like Kafka does with segments. A file is deleted if the
 // files after it have at least r.Bytes, if its newest record is older than r.Ms, or if it is below
 // the log start. A file with an offset at or above r.Upto is kept. If the last file is deleted too,

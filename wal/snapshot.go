@@ -26,45 +26,69 @@ func (l *Log) snapshotPath(at int64) string {
 
 // SaveSnapshot saves the state at the offset at. It deletes the snapshots that are no longer needed.
 func (l *Log) SaveSnapshot(at int64, state []byte) error {
-	if err := l.ensureLoaded(); err != nil {
+	_, err := l.saveSnapshot(at, state, false)
+	return err
+}
+
+// WriteSnapshot is SaveSnapshot for a caller that holds a lock which appends need. If the snapshot must
+// still be synced, it returns a function that does so without delaying appends, and otherwise nil.
+func (l *Log) WriteSnapshot(at int64, state []byte) (sync func() error, err error) {
+	mustSync, err := l.saveSnapshot(at, state, true)
+	if !mustSync {
+		return nil, err
+	}
+	return func() error {
+		_, err := l.syncSnapshotFiles(at)
 		return err
+	}, err
+}
+
+func (l *Log) saveSnapshot(at int64, state []byte, mayDefer bool) (mustSync bool, err error) {
+	if err := l.ensureLoaded(); err != nil {
+		return false, err
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if err := l.checkUsable(); err != nil {
-		return err
+		return false, err
 	}
 	if at < 0 || at > l.end.Load() {
-		return fmt.Errorf("%s: snapshot at offset %d, but the log ends at %d", l.path, at,
+		return false, fmt.Errorf("%s: snapshot at offset %d, but the log ends at %d", l.path, at,
 			l.end.Load())
 	}
 	if err := l.makeDirs(l.tail().index); err != nil {
-		return l.fail("snapshot of", err)
+		return false, l.fail("snapshot of", err)
 	}
 	// Batches before the snapshot are not read again, so save the aborted transactions that were
 	// found in them first.
 	if err := l.saveAborted(false); err != nil {
-		return l.fail("snapshot of", err)
+		return false, l.fail("snapshot of", err)
 	}
 	l.noSnapshot = false
 	data := append(binary.LittleEndian.AppendUint32(nil, crc32.Checksum(state, castagnoli)),
 		state...)
 	all, err := l.snapshotOffsets()
 	if err != nil {
-		return l.fail("snapshot of", err)
+		return false, l.fail("snapshot of", err)
 	}
-	if i, found := slices.BinarySearch(all, at); !found {
+	i, found := slices.BinarySearch(all, at)
+	if !found {
 		all = slices.Insert(all, i, at)
 	}
 	oldest := l.oldestUsable(all, at)
-	err = writeWhole(l.dir.fs, l.snapshotPath(at), data, at == oldest)
-	if err == nil && at == oldest {
+	// An unsynced file must not replace a durable one. Earlier snapshots than the oldest are of no use.
+	mustSync = at == oldest && mayDefer && !found
+	syncsNow := at == oldest && !mustSync
+	l.flush.snapshots.Lock()
+	err = writeWhole(l.dir.fs, l.snapshotPath(at), data, syncsNow)
+	l.flush.snapshots.Unlock()
+	if err == nil && syncsNow {
 		err = syncOrNil(l.dir.fs.SyncDir(l.path))
 	}
 	if err != nil {
-		return l.fail("snapshot of", err)
+		return false, l.fail("snapshot of", err)
 	}
-	return l.removeSnapshots(slices.DeleteFunc(all[:max(0, len(all)-keptSnapshots)], func(at int64) bool { return at == oldest }))
+	return mustSync, l.removeSnapshots(slices.DeleteFunc(all[:max(0, len(all)-keptSnapshots)], func(at int64) bool { return at == oldest }))
 }
 
 // oldestUsable returns the oldest valid snapshot from the log start on, or -1 if there is none or the log
@@ -97,8 +121,9 @@ func (l *Log) SyncSnapshots(from int64) error {
 }
 
 func (l *Log) syncSnapshotFiles(from int64) (newest int64, err error) {
-	l.mu.Lock() // Windows cannot replace or remove an open file
-	defer l.mu.Unlock()
+	defer l.flush.blockSyncs()() // the log cannot be removed or renamed
+	l.flush.snapshots.Lock()
+	defer l.flush.snapshots.Unlock()
 	if err := l.checkUsable(); err != nil {
 		return 0, err
 	}
@@ -175,6 +200,8 @@ func (l *Log) snapshotOffsets() ([]int64, error) {
 }
 
 func (l *Log) removeSnapshots(offsets []int64) error {
+	l.flush.snapshots.Lock()
+	defer l.flush.snapshots.Unlock()
 	for _, at := range offsets {
 		if err := l.dir.fs.Remove(l.snapshotPath(at)); err != nil {
 			return l.fail("drop snapshot of", err)

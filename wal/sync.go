@@ -32,6 +32,13 @@ type flusher struct {
 	// are no longer valid.
 	generation atomic.Int64
 	ended      atomic.Bool // the log was removed or renamed: its state is not saved any more
+
+	// proposedStart is the highest offset of a StartProposal since the last truncation. It changes
+	// under the log's mutex.
+	proposedStart atomic.Int64
+	// snapshots is held while a snapshot is synced, replaced or removed, because Windows cannot
+	// replace or remove an open file.
+	snapshots sync.Mutex
 }
 
 // Sync returns when all records below upTo are durable, or with an error if that is impossible.

@@ -141,7 +141,8 @@ func (l *Log) cutAt(segs []*segment, c cutPoint) error {
 	if err := l.cutFiles(segs[c.segIndex:], file, c.pos); err != nil {
 		return markLasting(err)
 	}
-	lowered := l.start.Load() > c.end
+	// The checkpoint may have a proposed start, which the truncation withdraws.
+	lowered := l.flush.proposedStart.Swap(0) > l.start.Load() || l.start.Load() > c.end
 	c.publishSegments(l, segs)
 	if lowered {
 		err := l.saveState()
@@ -548,6 +549,7 @@ func (l *Log) resetTo(start int64) error {
 	f := &l.flush
 	f.mu.Lock()
 	f.generation.Add(1)
+	f.proposedStart.Store(0)
 	f.dirtyFrom(start)
 	f.saved.pos, f.synced = m.position(), position{}
 	st := l.flush.stateLocked()

@@ -2,6 +2,7 @@ package api
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -23,7 +24,8 @@ func deleteRecords(s *Server, call *Call, q *kmsg.DeleteRecordsRequest) (Respons
 	resp := q.ResponseKind().(*kmsg.DeleteRecordsResponse)
 	mergeDeletedPartitions(q)
 	img := s.Image()
-	var waits []deleteWait
+	var requests []partition.DeleteRequest
+	var waits []deleteWait // one for each request
 	for i := range q.Topics {
 		t := &q.Topics[i]
 		rt := kmsg.NewDeleteRecordsResponseTopic()
@@ -43,21 +45,21 @@ func deleteRecords(s *Server, call *Call, q *kmsg.DeleteRecordsRequest) (Respons
 			case isInternal(t.Topic):
 				rp.ErrorCode = int16(protocol.InvalidTopicException)
 			default:
-				result := s.Replicas.DeleteRecords(partition.ID{
-					Topic:     topic.ID,
-					Partition: part.Partition,
-				}, part.Offset)
-				rp.ErrorCode = int16(result.Code)
-				rp.LowWatermark = result.LowWatermark
-				if result.Ack != nil {
-					waits = append(waits, deleteWait{i, j, result.Ack})
-				}
+				id := partition.ID{Topic: topic.ID, Partition: part.Partition}
+				requests = append(requests, partition.DeleteRequest{ID: id, Offset: part.Offset})
+				waits = append(waits, deleteWait{topic: i, part: j})
 			}
 			rt.Partitions = append(rt.Partitions, rp)
 		}
 		resp.Topics = append(resp.Topics, rt)
 	}
-	if len(waits) == 0 {
+	if len(requests) > 0 {
+		for k, result := range s.Replicas.DeleteRecordsOf(requests) {
+			rp := &resp.Topics[waits[k].topic].Partitions[waits[k].part]
+			rp.ErrorCode, rp.LowWatermark, waits[k].ack = int16(result.Code), result.LowWatermark, result.Ack
+		}
+	}
+	if waits = slices.DeleteFunc(waits, func(w deleteWait) bool { return w.ack == nil }); len(waits) == 0 {
 		return resp, nil
 	}
 	deadline := call.Received.Add(time.Duration(q.TimeoutMillis) * time.Millisecond)

@@ -51,6 +51,8 @@ type Replicas interface {
 	Producers(id partition.ID) ([]partition.ProducerState, protocol.Code)
 	// DeleteRecords moves the log start to offset; -1 means the high watermark.
 	DeleteRecords(id partition.ID, offset int64) partition.DeleteResult
+	// DeleteRecordsOf is DeleteRecords for several partitions, which share their syncs.
+	DeleteRecordsOf(requests []partition.DeleteRequest) []partition.DeleteResult
 	// MoveLog starts to move a partition's log to the log directory at path.
 	MoveLog(id partition.ID, path string) protocol.Code
 	// Dirs describes the log directories. It includes their logs only if withLogs is true.

@@ -127,24 +127,8 @@ func (p *Partition) acknowledge(nowMs int64, a *Append, r *Appended, e *Effects)
 func (p *Partition) DeleteUpTo(
 	offset int64, e *Effects,
 ) (target, low int64, wait bool, code protocol.Code, err error) {
-	if code, _ = p.CheckAppend(0); code != protocol.None {
-		return -1, -1, false, code, nil
-	}
-	if !p.topic.CleanupDelete && p.topic.CleanupCompact {
-		return -1, -1, false, protocol.PolicyViolation, nil
-	}
-	target = offset
-	if offset == -1 {
-		target = p.highWatermark
-	}
-	if target < 0 || target > p.highWatermark {
-		return -1, -1, false, protocol.OffsetOutOfRange, nil
-	}
-	if p.older != nil && p.older.Start() < 0 {
-		return -1, -1, false, protocol.KafkaStorageError, nil // clients retry
-	}
-	if err = p.deleteOlder(target); err != nil {
-		return -1, -1, false, protocol.KafkaStorageError, err
+	if target, code, err = p.BeginDelete(offset); code != protocol.None {
+		return -1, -1, false, code, err
 	}
 	if target > p.log.Start() {
 		if err = p.log.SetStart(target); err != nil {
@@ -154,4 +138,30 @@ func (p *Partition) DeleteUpTo(
 	}
 	low = p.lowestLogStart(p.LogStart())
 	return target, low, low < target, protocol.None, nil
+}
+
+// BeginDelete is the part of DeleteUpTo that leaves the log unchanged: it validates the request, and
+// deletes remote records. The caller may then move the start of the log to target itself, and call
+// Retained, so that DeleteUpTo does not wait for the disk.
+func (p *Partition) BeginDelete(offset int64) (target int64, code protocol.Code, err error) {
+	if code, _ = p.CheckAppend(0); code != protocol.None {
+		return -1, code, nil
+	}
+	if !p.topic.CleanupDelete && p.topic.CleanupCompact {
+		return -1, protocol.PolicyViolation, nil
+	}
+	target = offset
+	if offset == -1 {
+		target = p.highWatermark
+	}
+	if target < 0 || target > p.highWatermark {
+		return -1, protocol.OffsetOutOfRange, nil
+	}
+	if p.older != nil && p.older.Start() < 0 {
+		return -1, protocol.KafkaStorageError, nil // clients retry
+	}
+	if err = p.deleteOlder(target); err != nil {
+		return -1, protocol.KafkaStorageError, err
+	}
+	return target, protocol.None, nil
 }

@@ -19,6 +19,8 @@ type Effects struct {
 	Policy   bool // the log's policy has changed with the configuration
 	HWMoved  bool // the high watermark has moved
 	Cut      bool // the log was truncated, and a copy of it may contain the removed records
+	// MoveStart asks to move the start of the log to Fetched.LogStart; then call Retained.
+	MoveStart bool
 	// EndMirrored asks for EndMirroredTxns before other records are appended.
 	EndMirrored bool
 }

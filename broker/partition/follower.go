@@ -14,6 +14,8 @@ type Fetched struct {
 	LastStable     int64  // the leader's
 	LogStart       int64  // the leader's
 	CompactedByAll int64  // the leader's
+	// DefersStart leaves it to the caller to move the start of the log: see Effects.MoveStart.
+	DefersStart bool
 }
 
 // AppendAsFollower appends fetched records; set is the result of record.Check for them. A code
@@ -56,7 +58,11 @@ func (p *Partition) AppendAsFollower(f *Fetched, set record.Set, e *Effects) (pr
 
 // adoptBounds adopts the leader's log start, and its high watermark, which limits retention.
 func (p *Partition) adoptBounds(f *Fetched, e *Effects) error {
-	if f.LogStart > p.log.Start() && f.LogStart <= p.log.End() {
+	switch {
+	case f.LogStart <= p.log.Start() || f.LogStart > p.log.End():
+	case f.DefersStart:
+		e.MoveStart = true
+	default:
 		if err := p.log.SetStart(f.LogStart); err != nil {
 			return err
 		}

@@ -193,13 +193,16 @@ func (h *hardState) Relocate(log Log) { h.log, h.hasChanged = log, true }
 
 // SaveSnapshot saves the hard state in the log, so that the next Load is fast. It does nothing if
 // nothing has changed since the last snapshot.
-func (h *hardState) SaveSnapshot() error {
+func (h *hardState) SaveSnapshot() error { return h.SaveSnapshotWith(h.log.SaveSnapshot) }
+
+// SaveSnapshotWith is SaveSnapshot with a replacement for Log.SaveSnapshot.
+func (h *hardState) SaveSnapshotWith(save func(at int64, state []byte) error) error {
 	h.unsaved = 0
 	if !h.hasChanged {
 		return nil
 	}
 	h.scratch = encodeState(h.scratch[:0], &h.epochs, &h.producers)
-	if err := h.log.SaveSnapshot(h.log.End(), h.scratch); err != nil {
+	if err := save(h.log.End(), h.scratch); err != nil {
 		return err
 	}
 	h.hasChanged = false

@@ -200,6 +200,12 @@ func NoOffset(code protocol.Code) OffsetResult {
 	return OffsetResult{Code: code, Offset: -1, TimestampMs: -1, LeaderEpoch: -1}
 }
 
+// DeleteRequest asks DeleteRecords to move the log start offset of one partition.
+type DeleteRequest struct {
+	ID     ID
+	Offset int64 // -1 means the high watermark
+}
+
 // DeleteResult is the result of DeleteRecords for one partition.
 type DeleteResult struct {
 	Code         protocol.Code

@@ -9,6 +9,7 @@ import (
 	"weir/broker/partition"
 	"weir/protocol"
 	"weir/protocol/record"
+	"weir/wal"
 )
 
 // fetchSettings are the broker settings for a follower's Fetch requests.
@@ -26,6 +27,7 @@ type fetchSettings struct {
 
 // fetchOnce sends one Fetch request and processes the response.
 func (f *fetcher) fetchOnce() {
+	f.reportStartMoves()
 	if f.syncRecords(); f.active == 0 {
 		return
 	}
@@ -42,6 +44,7 @@ func (f *fetcher) fetchOnce() {
 	f.mu.Unlock()
 	f.isIdle, f.requestedMs = true, f.m.steadyMs()
 	head, err := conn.Fetch(&f.req, f.handlePartition)
+	f.beginStartMoves()
 	f.req.IsResumed = false
 	f.mu.Lock()
 	f.isWaitingAtLeader, f.isSleeping = false, false
@@ -111,6 +114,9 @@ func (f *fetcher) buildRequest() {
 	// Partitions that are waiting for a retry must not wait for records of other partitions.
 	if len(f.paused) > 0 {
 		wait = min(wait, f.msUntilResume())
+	}
+	if len(f.moving) > 0 {
+		wait = min(wait, f.startWaitMs())
 	}
 	if f.reading != nil {
 		wait = min(wait, f.reading.maxWaitMs(f.m.steadyMs()))
@@ -277,6 +283,7 @@ func (f *fetcher) storeRecords(
 			}
 		}
 	} else {
+		_, isOnDisk := r.log.(*wal.Log)
 		fetched := partition.Fetched{
 			Records:        a.Records,
 			Offset:         p.offset,
@@ -285,6 +292,7 @@ func (f *fetcher) storeRecords(
 			LastStable:     a.LastStable,
 			LogStart:       a.LogStart,
 			CompactedByAll: a.CompactedByAll,
+			DefersStart:    isOnDisk,
 		}
 		if code, err = r.p.AppendAsFollower(&fetched, set, effects); code == protocol.None && err == nil {
 			err = cmp.Or(r.expectOlderOfLeader(a.LogStart), r.saveCopiedClean())
@@ -293,6 +301,9 @@ func (f *fetcher) storeRecords(
 					"tombstones or transaction markers that the replica missed",
 					"partition", r.name, "leader", f.key.leader, "from", end, "to", before)
 			}
+		}
+		if effects.MoveStart && a.LogStart <= r.log.End() { // also after a failed append, to free space
+			err = cmp.Or(err, f.proposeStart(p, r, a.LogStart))
 		}
 	}
 	if len(a.Records) > 0 && err == nil && code == protocol.None {

@@ -40,7 +40,9 @@ type fetcher struct {
 	toRead         []*followedPartition            // wait for their stateRead
 	forget         []partition.ID                  // partitions to remove from the session
 	unsynced       []unsynced
-	sessionID      int32 // 0 without a session
+	proposed       startBatch   // of the current response
+	moving         []startBatch // in progress, or not reported yet
+	sessionID      int32        // 0 without a session
 	// the previous session, which the next full request closes
 	previousSession int32
 	sessionEpoch    int32 // session epoch of the next request
@@ -58,6 +60,7 @@ type followedPartition struct {
 	offset       int64
 	lastEpoch    int32
 	logStart     int64
+	movingStart  int64 // the log start that is being made durable, or 0
 	compacted    int64
 	lag          int64 // behind the leader's high watermark, as of the last response
 	state        fetchState

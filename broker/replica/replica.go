@@ -260,8 +260,8 @@ func (r *replica) finishLocked(e *partition.Effects) {
 	}
 	if e.Snapshot && !r.saving && !m.closed.Load() {
 		r.saving = true
-		m.busy.Add(1)
-		go r.saveSnapshot(r.p)
+		p := r.p
+		m.busy.Go(func() { r.saveSnapshot(p) })
 	}
 	if e.Cut {
 		r.noteCut()
@@ -300,16 +300,28 @@ func completeWaiters(e *partition.Effects) {
 	}
 }
 
-// saveSnapshot saves the state of p unless r has been reloaded since.
+// saveSnapshot saves the state of p unless r has been reloaded since. It syncs without r.mu, because
+// DeleteRecords causes a synced snapshot in each partition that has idempotent producers.
 func (r *replica) saveSnapshot(p *partition.Partition) {
-	defer r.m.busy.Done()
+	var sync func() error
+	var err error
 	r.mu.Lock()
-	defer r.mu.Unlock()
-	if r.p != p {
-		return
+	if r.p == p {
+		r.saving = false
+		save := r.log.SaveSnapshot
+		if onDisk, ok := r.log.(*wal.Log); ok {
+			save = func(at int64, state []byte) (err error) {
+				sync, err = onDisk.WriteSnapshot(at, state)
+				return err
+			}
+		}
+		err = p.SaveSnapshotWith(save)
 	}
-	r.saving = false
-	if err := p.SaveSnapshot(); err != nil {
+	r.mu.Unlock()
+	if sync != nil {
+		err = errors.Join(err, sync())
+	}
+	if err != nil {
 		r.logError("producer state could not be saved", err)
 	}
 }
