@@ -18,11 +18,12 @@ import (
 	"weir/wal/vfs"
 )
 
-// syncGate counts the syncs of files whose name has a suffix, and can block or fail them.
+// syncGate counts the syncs and reads of files whose name has a suffix, and can block or fail the syncs.
 type syncGate struct {
 	vfs.FS
 	suffix string
 	n      atomic.Int32
+	read   atomic.Int64               // bytes
 	gate   atomic.Pointer[chan error] // if set, each sync receives its result from it
 }
 
@@ -51,6 +52,12 @@ func (g *syncGate) wrap(name string) func(vfs.File, error) (vfs.File, error) {
 type gatedFile struct {
 	vfs.File
 	g *syncGate
+}
+
+func (f gatedFile) ReadAt(b []byte, at int64) (int, error) {
+	n, err := f.File.ReadAt(b, at)
+	f.g.read.Add(int64(n))
+	return n, err
 }
 
 func (f gatedFile) Sync() error {

@@ -48,6 +48,7 @@ const (
 	taskRetention
 	taskProducers
 	taskTransactions
+	taskIdle
 )
 
 // dueTasks returns the tasks that may have work for r as time passes. The result must not depend on
@@ -74,6 +75,9 @@ func (r *replica) dueTasks() (due taskSet) {
 	}
 	if r.hasUnsavedHighWatermark() || r.hasUnhintedCompaction() {
 		due |= taskHints
+	}
+	if r.mayNeedIdleSave() {
+		due |= taskIdle
 	}
 	if r.p.NeedsTick() {
 		due |= taskLaggards

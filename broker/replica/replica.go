@@ -53,6 +53,7 @@ type replica struct {
 	retainAtMs int64 // earliest time at which retention may have something to delete
 	halfMerged bool  // the merged log is complete, but does not have the name of the log yet
 
+	idle         idleness
 	expiredBelow int64 // the end of the last record for consumers that retention has deleted
 
 	shared        *sharedRead // the next checkpoint frees it
@@ -133,6 +134,7 @@ func (r *replica) load() protocol.Code {
 	r.syncUpTo = 0
 	r.flushTimer = nil
 	r.saving = false
+	r.idle = idleness{end: log.End(), atMs: m.steadyMs()}
 	r.restoreCompaction()
 	r.savedHW = max(hw, 0)
 	effects := takeEffects()

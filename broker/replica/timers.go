@@ -182,7 +182,8 @@ func (m *Manager) idlePartitions() map[partition.ID]bool {
 	return all
 }
 
-// checkpoint saves the hints of all logs. Its timer also starts the scrub, and retention on a full disk.
+// checkpoint saves the hints of all logs, and then idle logs. Its timer also starts the scrub, and
+// retention on a full disk.
 func (m *Manager) checkpoint() {
 	m.relieveFullDirs()
 	m.scrubs.startIfDue()
@@ -196,6 +197,9 @@ func (m *Manager) checkpoint() {
 				m.log.Error("checkpoint failed", "dir", d.Path, "error", err)
 			}
 		})
+	}
+	for _, d := range m.dirs {
+		d.saveIdleLogs()
 	}
 }
 
