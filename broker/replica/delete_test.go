@@ -173,6 +173,9 @@ func TestFollowerSyncsStartsOnce(t *testing.T) {
 			requests = append(requests, partition.DeleteRequest{ID: id, Offset: 3})
 		}
 		x.pass(11 * time.Second) // creates the checkpoint
+		// A request that has just begun to wait gets all the new starts in one response.
+		x.produce(1, requests[0].ID, 1)
+		synctest.Wait()
 		syncs := g.block()
 		results := x.nodes[1].m.DeleteRecordsOf(requests)
 		x.until("the follower syncs", func() bool { return g.n.Load() > 0 })
