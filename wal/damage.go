@@ -203,7 +203,7 @@ func (s *segment) rescan() ([]point, error) {
 	}
 	// Readers load the findings first. So one that knows the damage also has the points after it.
 	previous := s.pts.Swap(newPoints(sc.points))
-	s.idx.last, s.idx.wasLarge = sc.idx.last, sc.idx.wasLarge
+	s.idx.last, s.idx.wasLarge, s.idx.prefixes = sc.idx.last, sc.idx.wasLarge, 0
 	s.maxTs.Store(sc.maxTs)
 	if found.gaps != old.gaps || !slices.Equal(found.damage, old.damage) ||
 		previous != nil && !slices.Equal(previous.published(), sc.points) {

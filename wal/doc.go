@@ -23,6 +23,7 @@
 //  9. The rest, under which no goroutine waits for another lock: Log.names, Dir.mu, and the mutexes
 //     of abortedIndex, hints, health, cutTails, workQueue and clockCache. A slot of briefFS comes last.
 //
-// A clockCache evicts against this order, so it only tries Log.mu, pins.mu and segment.fdMu. The callbacks
-// OnOffline and OnOnline run on a goroutine of their own, without locks.
+// A clockCache evicts against this order, so it only tries Log.mu, pins.mu and segment.fdMu. A reader only
+// tries Log.mu to complete an index. The callbacks OnOffline and OnOnline run on a goroutine of
+// their own, without locks.
 package wal

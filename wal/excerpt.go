@@ -17,8 +17,9 @@ import (
 // Invariants:
 //
 //  1. The segment is pinned (pin.go), so its bytes are those that were planned, or reading fails.
-//  2. All headers but those of large entries are checked, and the last batch must end
-//     where it was planned to. So damage since the plan cannot shift the bytes of a response.
+//  2. All headers but those of large entries of at least copyBelow bytes are checked, and the last
+//     batch must end where it was planned to. So damage cannot shift the bytes of a response.
+//  3. The offset after each run is known, so that the base offset of the next batch is checked too.
 type excerpt struct {
 	segment *segment
 	found   *findings // at the time of the plan
@@ -28,6 +29,8 @@ type excerpt struct {
 	records bool  // the reader wants only batches with records
 	omits   bool  // there are empty batches to leave out
 	skipped int   // reader.skipped at the first batch
+	// copyBelow is the size below which even a large entry is read, because the plan has not checked it.
+	copyBelow int64
 
 	place
 	file *readFile // from Open to Close
@@ -74,6 +77,9 @@ func (e *excerpt) Locate(at int64) (pos int64, n int, err error) {
 	if err := e.seek(at); err != nil {
 		return 0, 0, e.fail(err)
 	}
+	if e.runEnd-e.pos < e.copyBelow {
+		return e.pos, 0, nil // one read also gets the next entries
+	}
 	return e.pos, int(e.runEnd - e.pos), nil
 }
 
@@ -84,7 +90,7 @@ func (e *excerpt) Fill(b []byte, at int64) (n int, err error) {
 	}
 	for err = e.seek(at); err == nil && n == 0 && len(b) > 0; {
 		switch run := e.runEnd - e.pos; {
-		case run >= min(int64(len(b)), largeEntry):
+		case run >= min(int64(len(b)), indexInterval):
 			n = int(min(run, int64(len(b))))
 			_, err = e.read(b[:n])
 			e.advance(int64(n))
@@ -164,7 +170,14 @@ func (e *excerpt) findLargeRun() error {
 	if k == len(pts) || pts[k].pos != e.pos || pts[k].kind != largePoint {
 		return nil
 	}
-	e.entryEnd, e.next = posAt(pts, spanEnd(pts, k), size), 0
+	k = spanEnd(pts, k)
+	end := posAt(pts, k, size)
+	if end-e.pos < e.copyBelow {
+		return nil
+	}
+	if e.entryEnd, e.next = end, 0; k < len(pts) {
+		e.next = pts[k].offset
+	}
 	e.pos += int64(prefixOf(e.entryEnd - e.pos))
 	return e.beginRun(min(e.entryEnd, e.end))
 }

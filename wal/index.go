@@ -39,8 +39,9 @@ type point struct {
 	pos       int64
 	entry     uint32 // how many entries of the segment begin before pos
 	kind      pointKind
-	// prefixes is the size of the length prefixes since the previous point, if this process has
-	// appended those entries, they are small, and all their batches have records. Otherwise it is 0.
+	// prefixes is the size of the length prefixes since the previous point, if those entries are
+	// small, their offsets have no gap, and all their batches have records. Otherwise it is 0, as
+	// it is while it is unknown (see reader.learn).
 	prefixes uint16
 }
 
@@ -127,6 +128,8 @@ type indexer struct {
 	wasLarge  bool
 	maxBefore int64 // largest timestamp of the records so far, or noRecords
 	entries   uint32
+	prefixes  uint16 // for the next point; 0 stays until then
+	next      int64  // offset after the last batch
 }
 
 func newIndexer() indexer { return indexer{last: -1, maxBefore: noRecords} }
@@ -136,15 +139,24 @@ func newIndexer() indexer { return indexer{last: -1, maxBefore: noRecords} }
 func (x *indexer) addEntry(pos, size, offset int64) (pt point, ok bool) {
 	large := size >= largeEntry
 	x.entries++
+	if offset != x.next {
+		x.prefixes = 0
+	}
+	x.next = offset
 	if !large && !x.wasLarge && x.last >= 0 && pos-x.last < indexInterval {
+		if x.prefixes > 0 {
+			x.prefixes += uint16(prefixOf(size))
+		}
 		return pt, false
 	}
-	x.last, x.wasLarge = pos, large
-	kind := smallPoint
+	pt = point{offset: offset, maxBefore: x.maxBefore, pos: pos, entry: x.entries - 1, prefixes: x.prefixes}
+	x.last, x.wasLarge, x.prefixes = pos, large, 0
 	if large {
-		kind = largePoint
+		pt.kind = largePoint
+	} else {
+		x.prefixes = uint16(prefixOf(size))
 	}
-	return point{offset: offset, maxBefore: x.maxBefore, pos: pos, entry: x.entries - 1, kind: kind}, true
+	return pt, true
 }
 
 // batchInfo contains the fields of a batch that the indexer needs.
@@ -180,5 +192,9 @@ func (x *indexer) addBatch(pos int64, b batchInfo) (pt point, ok bool) {
 	if !b.empty {
 		x.maxBefore = max(x.maxBefore, b.maxTimestamp)
 	}
+	if b.empty || b.offset != x.next {
+		x.prefixes = 0
+	}
+	x.next = b.next
 	return pt, ok
 }

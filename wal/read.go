@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"slices"
 	"sort"
 	"sync"
 
@@ -122,6 +121,14 @@ type reader struct {
 	window               *buffer.Buffer
 	windowPos, windowEnd int64
 	log                  *Log
+
+	// These fields concern the current segment.
+	isFresh   bool    // see freshMs
+	copyBelow int64   // for excerpts
+	wanted    int64   // about the position at which the read ends
+	advised   int64   // read-ahead has been requested up to this position
+	learned   []point // points with the prefixes that the index lacks
+	sawEmpty  bool    // there was a batch without records since the last point
 }
 
 func (r *reader) holdsData() bool { return len(r.buffers)+len(r.files)+len(r.excerpts) > 0 }
@@ -216,8 +223,11 @@ func (r *reader) readSegment(s *segment, size int64) (more bool, err error) {
 		return false, err
 	}
 	defer f.release()
+	defer r.learn(s, pts)
 	r.windowEnd, r.growing = 0, nil
-	for k := findOffset(pts, r.from); k < len(pts) && pts[k].pos < size; {
+	k := findOffset(pts, r.from)
+	r.beginPlan(s, pts[k:], size)
+	for k < len(pts) && pts[k].pos < size {
 		r.seq.next = pts[k].offset
 		if r.left <= 0 && !r.force || pts[k].offset >= r.limit {
 			return false, nil
@@ -226,12 +236,12 @@ func (r *reader) readSegment(s *segment, size int64) (more bool, err error) {
 		r.seq.bound = offsetAt(s, pts, end)
 		switch pts[k].kind {
 		case smallPoint:
-			more, err = r.readSmall(s, f, pts[k:end], posAt(pts, end, size))
+			more, err = r.readSmall(s, f, pts[k:min(end+1, len(pts))], posAt(pts, end, size))
 		case damagedPoint:
 			more, err = true, checkSkipped(pts[k].offset, r.seq.bound, r.from)
 			r.seq.next, r.growing = r.seq.bound, nil
 		default:
-			if more = r.addFresh(s, f, pts[k:end], posAt(pts, end, size)); !more {
+			if more = r.addIndexed(f, pts[k:end], posAt(pts, end, size)); !more {
 				more, err = r.addLarge(f, pts[k], posAt(pts, end, size))
 			}
 		}
@@ -270,7 +280,8 @@ func posAt(pts []point, k int, size int64) int64 {
 	return size
 }
 
-// readSmall reads the small entries between pts[0] and the position end.
+// readSmall reads the small entries between pts[0] and the position end. pts includes the point at
+// end, if there is one.
 func (r *reader) readSmall(s *segment, f *readFile, pts []point, end int64) (more bool, err error) {
 	pos, first := pts[0].pos, pts[0].offset
 	if at := s.recent.Load().findPosition(r.from); at > pos && at < end {
@@ -311,49 +322,6 @@ func (r *reader) readSmall(s *segment, f *readFile, pts []point, end int64) (mor
 
 // minBuffer is about the size of the smallest pooled buffer.
 const minBuffer = 1 << 10
-
-// planSmall adds the batches of the small entries between two positions to an excerpt.
-func (r *reader) planSmall(f *readFile, pts []point, pos, end int64) (more bool, err error) {
-	for pos < end {
-		for len(pts) > 1 && pts[0].pos < pos {
-			pts = pts[1:]
-		}
-		if len(pts) > 1 && pts[0].pos == pos && pts[1].pos <= end && r.addInterval(pts[0], pts[1]) {
-			pos = pts[1].pos
-			continue
-		}
-		if r.seq.next >= r.limit {
-			return false, nil // damage may follow
-		}
-		b, err := r.readHeader(f, pos, end, true)
-		if err != nil {
-			return false, fmt.Errorf("at %d: %w", pos, err)
-		}
-		length, n := binary.Uvarint(b)
-		if pos += int64(n); n <= 0 || length == 0 || length > uint64(end-pos) {
-			return false, fmt.Errorf("entry of %d bytes in %d: %w", length, end-pos, ErrCorrupt)
-		}
-		if more, err := r.addUnread(f, pos, pos+int64(length), end); err != nil || !more {
-			return false, err
-		}
-		pos += int64(length)
-	}
-	return true, nil
-}
-
-// addInterval adds the small entries between two points without reading them, if the index knows
-// their size and the reader wants all of them. The excerpt checks their headers when it is read.
-func (r *reader) addInterval(from, to point) bool {
-	size := to.pos - from.pos - int64(to.prefixes)
-	if r.growing == nil || to.prefixes == 0 || size > r.left || to.offset > r.limit ||
-		from.offset != r.seq.next || r.seq.gaps || len(r.found.damage) > 0 {
-		return false
-	}
-	r.growExcerpt(to.pos, size)
-	r.left -= size
-	r.seq.next = to.offset
-	return true
-}
 
 // readSmallAt reads n bytes at pos and adds the batches in them. more is true if it has processed
 // all of them.
@@ -495,146 +463,6 @@ func checkEmpty(h record.Batch) error {
 			h.BaseOffset(), ErrCorrupt)
 	}
 	return nil
-}
-
-// freshMs is how long the headers of large entries are trusted after this process has created their
-// segment. They are usually still in the page cache then, and reading them would cost a third more
-// CPU time with batches of 16 KiB.
-const freshMs = 10 * 60 * 1000
-
-// addFresh adds a whole large entry with the points pts without reading it, if it is fresh and the
-// reader wants all of it. Readers that copy sealed segments always check the headers.
-func (r *reader) addFresh(s *segment, f *readFile, pts []point, end int64) bool {
-	pos := pts[0].pos + int64(prefixOf(end-pts[0].pos))
-	if pts[0].kind != largePoint || pts[0].offset < r.from || r.seq.bound > r.limit ||
-		end-pos > r.left || r.seq.gaps ||
-		slices.ContainsFunc(pts, func(pt point) bool { return pt.kind == emptyPoint }) {
-		return false
-	}
-	if s.recent.Load() == nil || s.dir.nowMs()-s.createdMs > freshMs ||
-		!r.records && s != s.log.tail() {
-		return false
-	}
-	r.addFileRange(f, pos, end, end)
-	r.left -= end - pos
-	r.force, r.seq.next = false, r.seq.bound
-	return true
-}
-
-// addLarge adds batches of a large entry as references to the file, from the point pt up to the
-// position end. It reads only their headers.
-func (r *reader) addLarge(f *readFile, pt point, end int64) (more bool, err error) {
-	pos := pt.pos
-	if pt.kind == largePoint {
-		pos += int64(prefixOf(end - pos))
-	}
-	return r.addUnread(f, pos, end, end)
-}
-
-// addUnread adds the batches from pos to the end of their entry, and leaves them in the file. The
-// headers up to the position ahead are needed next.
-func (r *reader) addUnread(f *readFile, pos, end, ahead int64) (more bool, err error) {
-	first := pos // of the batches that are not in dst yet
-	defer func() { r.addFileRange(f, first, pos, end) }()
-	for size := int64(largeEntry); pos < end; pos += size {
-		if r.seq.next >= r.limit {
-			return false, nil
-		}
-		h, err := r.readHeader(f, pos, ahead, size < smallBatch || ahead > end)
-		if err == nil {
-			err = r.seq.check(h, end-pos)
-		}
-		if err != nil {
-			return false, fmt.Errorf("at %d: %w", pos, err)
-		}
-		switch size = int64(h.Size()); {
-		case h.NextOffset() <= r.from:
-			first = pos + size
-		case r.records && h.Count() == 0 && h.NextOffset() <= r.limit:
-			if err := checkEmpty(h); err != nil {
-				return false, err
-			}
-			r.addFileRange(f, first, pos, end)
-			r.skipped += int(size)
-			first = pos + size
-		case h.NextOffset() > r.limit || size > r.left && !r.force:
-			r.seq.next = h.BaseOffset()
-			return false, nil
-		default:
-			r.left -= size
-			r.force = false
-		}
-	}
-	return true, nil
-}
-
-// smallBatch is the size below which it is cheaper to read batches than each of their headers.
-const smallBatch = 4 << 10
-
-// readHeader returns the header at the position pos of entries that end at end. With ahead, it
-// also reads the bytes after it, for the next calls.
-func (r *reader) readHeader(f *readFile, pos, end int64, ahead bool) (record.Batch, error) {
-	if end-pos < record.HeaderSize {
-		return nil, fmt.Errorf("%d stray bytes: %w", end-pos, ErrCorrupt)
-	}
-	if pos+record.HeaderSize > r.windowEnd {
-		if r.window == nil {
-			r.window = buffer.Get(indexInterval)
-		}
-		n := int64(record.HeaderSize)
-		if ahead {
-			n = min(indexInterval, end-pos)
-		}
-		got, err := f.readAhead(r.window.B[:n], pos, record.HeaderSize)
-		if err != nil {
-			return nil, err
-		}
-		r.windowPos, r.windowEnd = pos, pos+int64(got)
-	}
-	return r.window.B[pos-r.windowPos:][:record.HeaderSize], nil
-}
-
-// addFileRange adds the batches between two positions of a file, as a reference to the file. Their
-// entry ends at entryEnd.
-func (r *reader) addFileRange(f *readFile, from, to, entryEnd int64) {
-	if from >= to {
-		return
-	}
-	r.pieceBuffer = nil
-	if r.memory != nil {
-		if r.growing == nil {
-			r.beginExcerpt(f, place{pos: from, runEnd: to, entryEnd: entryEnd})
-		}
-		r.growExcerpt(to, to-from)
-		return
-	}
-	if n := len(r.files); n == 0 || r.files[n-1] != f {
-		f.refs.Add(1)
-		r.files = append(r.files, f)
-	}
-	r.dst.Pieces = append(r.dst.Pieces, record.Piece{FD: int(f.Fd()), Pos: from, N: int(to - from)})
-	r.dst.Size += int(to - from)
-}
-
-// growExcerpt adds batches of the given size, which end at the position end, to the last piece.
-func (r *reader) growExcerpt(end, size int64) {
-	e := r.growing
-	e.end, e.size, e.omits = end, e.size+size, r.skipped > e.skipped
-	r.dst.Pieces[len(r.dst.Pieces)-1].N = int(e.size)
-	r.dst.Size += int(size)
-}
-
-// beginExcerpt adds an empty excerpt to dst.
-func (r *reader) beginExcerpt(f *readFile, first place) {
-	n := len(r.excerpts)
-	if r.excerpts = slices.Grow(r.excerpts, 1)[:n+1]; r.excerpts[n] == nil {
-		r.excerpts[n] = new(excerpt)
-	}
-	f.segment.pin(f)
-	r.growing = r.excerpts[n]
-	*r.growing = excerpt{segment: f.segment, found: r.found, first: first, place: first,
-		records: r.records, skipped: r.skipped}
-	r.dst.Pieces = append(r.dst.Pieces, record.Piece{Source: r.growing})
 }
 
 // prefixOf returns the length of the prefix of an entry that has total bytes, including the prefix.

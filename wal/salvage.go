@@ -41,6 +41,7 @@ func (sc *scanner) markDamage(reason string) {
 	})
 	sc.idx.entries++
 	sc.idx.last, sc.idx.wasLarge = sc.good, true // the next entry gets a point
+	sc.idx.prefixes = 0
 }
 
 func (sc *scanner) inDamage() bool {

@@ -35,7 +35,6 @@ type segment struct {
 	// firstTs is the largest timestamp of the first append, from which segment.ms counts, or -1.
 	firstTs   int64
 	createdMs int64
-	prefixes  uint16 // for the next point
 
 	// cum is the size of all earlier segments since the log was loaded. It is used to estimate
 	// distances.
@@ -112,22 +111,15 @@ func (s *segment) jitter(most int64) int64 {
 func (s *segment) publishEntry(pos, size int64, recs []byte) {
 	first := record.Batch(recs).BaseOffset()
 	if pt, ok := s.idx.addEntry(pos, size, first); ok {
-		pt.prefixes, s.prefixes = s.prefixes, 0
 		s.pts.Store(s.pts.Load().withPoint(pt))
 	}
 	at := pos + size - int64(len(recs))
-	if size < largeEntry && (s.prefixes > 0 || s.idx.last == pos) {
-		s.prefixes += uint16(at - pos)
-	}
 	next := s.next.Load()
 	for rest := recs; len(rest) > 0; {
 		h := record.Batch(rest)
 		n := int64(h.Size())
 		if pt, ok := s.idx.addBatch(at, newBatchInfo(h)); ok {
 			s.pts.Store(s.pts.Load().withPoint(pt))
-		}
-		if h.Count() == 0 {
-			s.prefixes = 0
 		}
 		if h.BaseOffset() > next && at > maxPrefix {
 			s.allowGaps()

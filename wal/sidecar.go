@@ -25,6 +25,9 @@ import (
 //	point: offset 8, largest timestamp before the point 8, and in 8 bytes:
 //	position (34 bits), number of entries before the point (28 bits), kind (2 bits)
 //
+// If a point has prefixes, a trailer follows: the prefixes of each point (2), and the CRC-32C of the
+// points and these numbers (4). Earlier versions write no trailer, and rebuild an index that has one.
+//
 // After a compaction, there are fewer entries than the first two entry fields suggest. The data is
 // followed by one zero byte for each missing entry.
 //
@@ -61,7 +64,7 @@ func (l *Log) sidecarPath(index uint64) string {
 
 func encodeSidecar(info sidecarInfo, pts []point) []byte {
 	info.points = len(pts)
-	b := make([]byte, sidecarHead, sidecarHead+sidecarPoint*len(pts))
+	b := make([]byte, sidecarHead, sidecarHead+(sidecarPoint+2)*len(pts)+crc32.Size)
 	for _, pt := range pts {
 		b = binary.LittleEndian.AppendUint64(b, uint64(pt.offset))
 		b = binary.LittleEndian.AppendUint64(b, uint64(pt.maxBefore))
@@ -80,7 +83,13 @@ func encodeSidecar(info sidecarInfo, pts []point) []byte {
 	le.PutUint64(b[64:], info.entries)
 	le.PutUint32(b[60:], crc32.Checksum(b[sidecarHead:], castagnoli))
 	le.PutUint32(b[4:], crc32.Checksum(b[8:sidecarHead], castagnoli))
-	return b
+	if !slices.ContainsFunc(pts, func(pt point) bool { return pt.prefixes > 0 }) {
+		return b
+	}
+	for _, pt := range pts {
+		b = le.AppendUint16(b, pt.prefixes)
+	}
+	return le.AppendUint32(b, crc32.Checksum(b[sidecarHead:], castagnoli))
 }
 
 func decodeSidecarHead(b []byte) (info sidecarInfo, ok bool) {
@@ -110,7 +119,13 @@ func decodeSidecarHead(b []byte) (info sidecarInfo, ok bool) {
 }
 
 func decodePoints(b []byte, info sidecarInfo) ([]point, bool) {
-	if len(b) != info.points*sidecarPoint || crc32.Checksum(b, castagnoli) != info.pointsCRC {
+	size := info.points * sidecarPoint
+	if len(b) < size || crc32.Checksum(b[:size], castagnoli) != info.pointsCRC {
+		return nil, false
+	}
+	trailer := b[size:]
+	if n := 2 * info.points; len(trailer) > 0 && (len(trailer) != n+crc32.Size ||
+		crc32.Update(info.pointsCRC, castagnoli, trailer[:n]) != binary.LittleEndian.Uint32(trailer[n:])) {
 		return nil, false
 	}
 	pts := make([]point, info.points)
@@ -123,6 +138,9 @@ func decodePoints(b []byte, info sidecarInfo) ([]point, bool) {
 			pos:       int64(at & (1<<entryShift - 1)),
 			entry:     uint32(at >> entryShift & (1<<(kindShift-entryShift) - 1)),
 			kind:      pointKind(at >> kindShift),
+		}
+		if len(trailer) > 0 {
+			pts[i].prefixes = binary.LittleEndian.Uint16(trailer[2*i:])
 		}
 	}
 	return pts, true
