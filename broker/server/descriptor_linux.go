@@ -73,17 +73,17 @@ func readableBytes(fd uintptr) int {
 // sendVec writes all of bufs, with a single system call if the socket accepts that many bytes. more
 // tells the kernel that other bytes of the same response follow at once, so that it does not send a
 // small segment.
-func sendVec(raw syscall.RawConn, bufs [][]byte, more bool, progress *progress) error {
+func sendVec(raw syscall.RawConn, bufs [][]byte, more bool, progress *progress, cork *cork) error {
 	s := vecSends.Get().(*vecSend)
 	s.bufs = bufs
 	s.flags = unix.MSG_NOSIGNAL
-	s.progress = progress
+	s.progress, s.cork = progress, cork
 	s.err = nil
 	if more {
 		s.flags |= unix.MSG_MORE
 	}
 	err := cmp.Or(raw.Write(s.call), s.err)
-	s.bufs, s.progress = nil, nil
+	s.bufs, s.progress, s.cork = nil, nil, nil
 	vecSends.Put(s)
 	return err
 }
@@ -94,6 +94,7 @@ type vecSend struct {
 	bufs     [][]byte
 	flags    int
 	progress *progress
+	cork     *cork
 	err      error
 	call     func(fd uintptr) bool // write
 }
@@ -112,7 +113,7 @@ func (s *vecSend) writeAll(fd uintptr) bool {
 			continue
 		}
 		if syserr.WouldBlock(err) {
-			sendHeldBack(fd)
+			s.cork.pull(fd)
 			return false
 		}
 		if err != nil {
@@ -125,9 +126,21 @@ func (s *vecSend) writeAll(fd uintptr) bool {
 	return true
 }
 
-// sendHeldBack must precede a wait for a full socket. After MSG_MORE or sendfile, the kernel holds back
-// a partial segment for 200 ms. On loopback, that segment alone can exceed the unsent bytes that a memory
-// limit allows, so the socket would stay full for so long.
+// pull must precede a wait for a full socket. After MSG_MORE or sendfile, the kernel holds back a partial
+// segment for 200 ms. On loopback, that segment alone can exceed the unsent bytes that a memory limit
+// allows, so the socket would stay full for so long.
+func (c *cork) pull(fd uintptr) {
+	sendHeldBack(fd)
+	c.isSet = false
+}
+
+func (c *cork) setIfWanted(fd uintptr) {
+	if c.isWanted && !c.isSet {
+		_ = unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_CORK, 1) // fails if the socket is not TCP
+		c.isSet = true
+	}
+}
+
 func sendHeldBack(fd uintptr) {
 	_ = unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_CORK, 0) // fails if the socket is not TCP
 }
@@ -149,15 +162,15 @@ func consume(bufs [][]byte, n int) [][]byte {
 
 // sendFile makes the kernel send a piece of a segment file from the page cache. p.Pos is a position
 // in the file, even if p has a Source.
-func sendFile(raw syscall.RawConn, p *record.Piece, progress *progress) error {
+func sendFile(raw syscall.RawConn, p *record.Piece, progress *progress, cork *cork) error {
 	s := fileSends.Get().(*fileSend)
 	s.file, s.source = p.FD, p.Source
 	s.pos = p.Pos
 	s.left = p.N
-	s.progress = progress
+	s.progress, s.cork = progress, cork
 	s.err = nil
 	err := cmp.Or(raw.Write(s.call), s.err)
-	s.progress, s.source = nil, nil
+	s.progress, s.cork, s.source = nil, nil, nil
 	fileSends.Put(s)
 	return err
 }
@@ -169,6 +182,7 @@ type fileSend struct {
 	pos      int64
 	left     int
 	progress *progress
+	cork     *cork
 	err      error
 	call     func(fd uintptr) bool // write
 }
@@ -194,13 +208,14 @@ func (s *fileSend) sendAll(fd uintptr) bool {
 }
 
 func (s *fileSend) sendOpen(fd uintptr) bool {
+	s.cork.setIfWanted(fd)
 	for s.left > 0 {
 		n, err := unix.Sendfile(int(fd), s.file, &s.pos, s.left)
 		if syserr.IsInterrupted(err) {
 			continue
 		}
 		if syserr.WouldBlock(err) {
-			sendHeldBack(fd)
+			s.cork.pull(fd)
 			return false
 		}
 		if err == nil && n == 0 {

@@ -25,6 +25,7 @@ type sender struct {
 	// isPartial is set while the kernel may hold back bytes for the rest of the response, which must
 	// then go through sendVec.
 	isPartial bool
+	cork      cork
 
 	shortWriter socket.Writer // for most responses
 
@@ -42,7 +43,13 @@ const (
 	maxStreamBytes = 128 << 10
 	// minSendfile is the size from which sendfile costs less than a copy.
 	minSendfile = 8000
+	// corkBelow is the largest TCP segment. Shorter pieces of a file are worth gathering.
+	corkBelow = 64 << 10
 )
+
+// cork is the state of TCP_CORK, without which each sendfile ends a TCP segment. It is never set while
+// the sender waits for the socket, or after the end of a response.
+type cork struct{ isWanted, isSet bool }
 
 // pieceBytes is how much is written at a time from memory. It is small enough to see that a slow
 // client makes progress.
@@ -76,7 +83,7 @@ func (s *sender) Bytes(b []byte) {
 func (s *sender) flush(more bool) error {
 	wasPartial := s.isPartial
 	if s.isPartial = more; !more {
-		defer s.releaseBuffer()
+		defer s.endResponse()
 	}
 	if len(s.vec) == 0 {
 		return nil
@@ -90,7 +97,7 @@ func (s *sender) flush(more bool) error {
 		if size := sizeOf(vec); size <= joinBytes && !more && !wasPartial {
 			return s.writeJoined(vec, size)
 		}
-		return sendVec(s.raw, vec, more, &s.progress)
+		return sendVec(s.raw, vec, more, &s.progress, &s.cork)
 	}
 	for _, b := range vec {
 		if err := s.write(b); err != nil {
@@ -136,7 +143,7 @@ func (s *sender) Data(d *record.Data) error {
 			n, err := s.sendSome(d, p)
 			if err != nil {
 				s.vec = nil
-				s.releaseBuffer()
+				s.endResponse()
 				return err
 			}
 			p.Pos += int64(n)
@@ -159,12 +166,13 @@ func (s *sender) sendSome(d *record.Data, p record.Piece) (int, error) {
 		if n = min(n, p.N); n < minSendfile {
 			return s.copySome(d, p)
 		}
+		s.cork.isWanted = s.cork.isWanted || n < min(p.N, corkBelow)
 		p.Pos, p.N = pos, n
 	}
 	if err := s.flush(true); err != nil {
 		return 0, err
 	}
-	err := sendFile(s.raw, &p, &s.progress)
+	err := sendFile(s.raw, &p, &s.progress, &s.cork)
 	if syserr.IsDevice(err) { // sockets do not return EIO: the file failed
 		err = d.Fail(err)
 	}
@@ -197,7 +205,12 @@ func (s *sender) copySome(d *record.Data, p record.Piece) (n int, err error) {
 	return n, err
 }
 
-func (s *sender) releaseBuffer() {
+// endResponse sends what the cork holds back, and releases the buffer.
+func (s *sender) endResponse() {
+	if s.cork.isSet {
+		_ = s.raw.Control(sendHeldBack) // fails only if the connection is closed
+	}
+	s.cork = cork{}
 	s.buf.Release()
 	s.buf, s.filled = nil, 0
 	s.lease.Release()
