@@ -51,18 +51,43 @@ func produce(s *Server, c *Call, q *kmsg.ProduceRequest) (Response, error) {
 	}}, nil
 }
 
+// The work that a waiting Fetch may be delayed by: 64 KiB of records, or 32 appends.
+const (
+	wakeAfterBytes = 64 << 10
+	minAppendBytes = wakeAfterBytes / 32
+)
+
 // appendAll appends the records of all partitions and encodes the results.
+//
+// As in Kafka, it wakes waiting Fetch requests after the appends. A client that is woken by the first
+// partition would need a second Fetch for the others.
 func (o *produceOp) appendAll(call *Call, q *kmsg.ProduceRequest) {
+	o.request.Wake = &o.waiters
+	work := 0
 	for i := range q.Topics {
 		topic := &q.Topics[i]
 		o.encoder.Topic(topic.Topic, topic.TopicID, len(topic.Partitions))
 		for j := range topic.Partitions {
+			n := max(len(topic.Partitions[j].Records), minAppendBytes)
+			if work += n; work > wakeAfterBytes {
+				o.wakeWaiters()
+				work = n
+			}
 			o.append(i, j, &topic.Partitions[j])
 			o.hooks.onAppended(o, q, i, j)
 		}
 	}
+	o.wakeWaiters()
 	o.request.Records = nil // the frame must not stay in memory while the response waits
 	o.frame = o.encoder.Finish(0, o.leaderEndpoints(o.s.Image(), call.Session.ListenerName))
+}
+
+func (o *produceOp) wakeWaiters() {
+	for _, w := range o.waiters {
+		w.Wake()
+	}
+	clear(o.waiters)
+	o.waiters = o.waiters[:0]
 }
 
 // produceTopic finds and authorizes a topic. As in Kafka, a client without the right to write does

@@ -26,6 +26,8 @@ type produceOp struct {
 	waits   []produceWait
 	leaders []int32 // the leaders that are named in the results
 
+	waiters []partition.Waiter // of the appended records; appendAll wakes them
+
 	// The request is authorized once, before transactional batches are verified.
 	isTransactional bool
 	refusal         protocol.Code // of the whole request

@@ -44,6 +44,8 @@ type AppendRequest struct {
 	LeaderEpoch int32
 	Guard       Guard // from StartVerification, for a transactional batch
 	Records     []byte
+	// Unless Wake is nil, the append may add waiters to it instead of waking them. The caller must wake them.
+	Wake *[]Waiter
 }
 
 // AppendResult is the result of an append. If Ack is not nil, the other fields are valid only if

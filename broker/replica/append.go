@@ -2,6 +2,7 @@ package replica
 
 import (
 	"math"
+	"slices"
 
 	"weir/broker/metrics"
 	"weir/broker/partition"
@@ -194,6 +195,14 @@ func (r *replica) appendRecords(
 		r.refuseAppend(res)
 	default:
 		res.LogStart = out.LogStart
+	}
+	// With several directories, the caller's next append could hang on a disk that these waiters do not need.
+	if request.Wake != nil && len(r.m.dirs) == 1 {
+		if r.p.MustNotify() {
+			r.p.Notify(e)
+		}
+		*request.Wake = append(*request.Wake, e.Wake...)
+		e.Wake = slices.Delete(e.Wake, 0, len(e.Wake))
 	}
 	r.unlockAndFinish(e)
 	putEffects(e)

@@ -234,6 +234,23 @@ func TestWatch(t *testing.T) {
 	}
 }
 
+// With several directories, an append wakes its waiters even if the caller offers to.
+func TestAppendLeavesWaitersToCaller(t *testing.T) {
+	for dirs, want := range map[int]int{1: 1, 2: 0} {
+		b := newBed(t, dirs)
+		id := partition.ID{Topic: b.topic("t", one, 0)}
+		w := newWaiter()
+		b.m.Watch(id, 0, partition.ReadUncommitted, w)
+		var left []partition.Waiter
+		q := partition.AppendRequest{Version: 11, Acks: 1, Records: batch(1, b.nowMs()), Wake: &left}
+		b.m.Append(id, &q, new(partition.AppendResult))
+		if woken := w.count(); len(left) != want || woken != 1-want {
+			t.Errorf("%d directories: %d waiters left and %d woken, want %d and %d", dirs, len(left), woken, want, 1-want)
+		}
+		b.close()
+	}
+}
+
 func TestDeletedAndCreatedAgain(t *testing.T) {
 	b := newBed(t, 1)
 	old := partition.ID{Topic: b.topic("t", one, 0, 0)}
