@@ -17,6 +17,7 @@ func TestPinOfRetiredSegmentKeepsFile(t *testing.T) {
 	if removed, err := l.Retain(Retention{Ms: -1, Upto: l.End()}); !removed || err != nil {
 		t.Fatalf("retention: %v, %v", removed, err)
 	}
+	l.dir.background.wait() // the sync after the roll may hold a reference
 	s.pin(f)
 	f.release()
 
