@@ -54,12 +54,20 @@ func TestIdleConsumersUnderALimit(t *testing.T) {
 				}
 				c.Sleep(time.Second)
 				busy := c.Client(kgo.ConsumeTopics("busy"), kgo.DisableFetchSessions())
-				producer, before := c.Client(kgo.ProducerLinger(0)), counter.fetches.Load()
-				for i := range 10 {
+				producer := c.Client(kgo.ProducerLinger(0))
+				deliver := func() time.Duration {
 					began := time.Now()
 					c.Must(producer.ProduceSync(ctx, &kgo.Record{Topic: "busy"}).FirstErr())
 					c.Must(busy.PollFetches(ctx).Err())
-					if d := time.Since(began); i > 0 && d > 10*time.Millisecond {
+					return time.Since(began)
+				}
+				// The first record may be late: franz-go can send its first Fetch before it has added all
+				// partitions. And the broker may pause that consumer for two seconds, because it was idle.
+				deliver()
+				c.Sleep(2 * time.Second)
+				before := counter.fetches.Load()
+				for i := range 10 {
+					if d := deliver(); d > 10*time.Millisecond {
 						c.Errorf("record %d took %v of virtual time", i, d)
 					}
 					c.Sleep(time.Second)
