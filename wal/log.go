@@ -88,6 +88,8 @@ type Log struct {
 	dense      bool // the checkpoint may have denseHint
 
 	flush flusher
+	// syncAwaited is set by a caller of Sync that has to wait, so that sealing takes no more steps.
+	syncAwaited atomic.Bool
 }
 
 func newLog(d *Dir, name string) *Log {

@@ -37,10 +37,14 @@ func (l *Log) sealSegments() error {
 	generation := l.flush.generation.Load()
 	segs := l.view.Load().segs
 	tail := segs[len(segs)-1]
+	l.syncAwaited.Store(false) // before this goroutine is busy, so that it misses no waiter
 	release := l.flush.blockSyncs()
 	err := l.checkUsable()
 	if err == nil && tail.isGone() {
 		err = errGone // the log was truncated in the meantime
+	}
+	if err == nil {
+		err = l.syncInSteps(segs)
 	}
 	if err == nil {
 		err = l.syncBelow(tail.base)

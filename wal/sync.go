@@ -62,6 +62,7 @@ func (l *Log) Sync(upTo int64) error {
 		if !f.busy {
 			break
 		}
+		l.syncAwaited.Store(true)
 		f.idle.Wait()
 	}
 	f.busy = true

@@ -31,6 +31,13 @@ func (w *workQueue) setMax(max int) {
 	w.max = max
 }
 
+// busyWorkers returns the number of goroutines that are running.
+func (w *workQueue) busyWorkers() int {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.running
+}
+
 func (w *workQueue) run() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
