@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"sort"
 
 	"weir/protocol/record"
 )
@@ -166,7 +165,7 @@ func (e *excerpt) findLargeRun() error {
 		return nil
 	}
 	pts := index.published()
-	k := sort.Search(len(pts), func(i int) bool { return pts[i].pos >= e.pos })
+	k := findPosition(pts, e.pos)
 	if k == len(pts) || pts[k].pos != e.pos || pts[k].kind != largePoint {
 		return nil
 	}

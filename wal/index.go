@@ -13,7 +13,7 @@ const (
 	indexInterval = 32 << 10
 	// Entries of at least this size are sent with sendfile, without being read. For 14 KiB, that
 	// takes about half the processor time of reading and writing them. In files of earlier versions
-	// of Weir, entries below 64 KiB are small.
+	// of Weir, entries below 64 KiB are small. For an exception, see copyOldBelow.
 	largeEntry = 8 << 10
 	maxPrefix  = 10 // maximum length of an entry's length prefix
 )
@@ -98,6 +98,11 @@ func (p *points) withPoint(pt point) *points {
 // findOffset returns the index of the last point at or below offset, or 0 if there is none.
 func findOffset(pts []point, offset int64) int {
 	return max(0, sort.Search(len(pts), func(i int) bool { return pts[i].offset > offset })-1)
+}
+
+// findPosition returns the index of the first point at or after pos, or len(pts).
+func findPosition(pts []point, pos int64) int {
+	return sort.Search(len(pts), func(i int) bool { return pts[i].pos >= pos })
 }
 
 // findTime returns the index of the last point before which all timestamps are below ts. The first

@@ -101,7 +101,7 @@ func (r *reader) learn(s *segment, pts []point) {
 	}
 	pts = slices.Clone(old.published())
 	for _, pt := range learned {
-		pts[findOffset(pts, pt.offset)] = pt
+		pts[findPosition(pts, pt.pos)] = pt // an empty point may have the same offset
 	}
 	s.pts.CompareAndSwap(old, newPoints(pts))
 }

@@ -2,10 +2,13 @@ package wal
 
 import (
 	"bytes"
+	"encoding/binary"
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"math/rand/v2"
 	"path/filepath"
+	"slices"
 	"testing"
 
 	"weir/protocol/record"
@@ -140,4 +143,36 @@ func TestWrongOffsetAfterRestart(t *testing.T) {
 			}
 		})
 	}
+}
+
+// A large entry that begins with an empty batch has two points with the same offset.
+func TestLearnedPrefixesKeepEmptyPoint(t *testing.T) {
+	path := t.TempDir()
+	d := open(t, path, Options{FS: vfs.Unsynced})
+	l := logOf(t, d, "t-0")
+	var batches [][]byte
+	for range 100 {
+		b := testBatch(l.End(), 1, 1000, 1)
+		noError(t, l.Append(b, setOf(b)))
+		batches = append(batches, b)
+	}
+	empty := testBatch(l.End(), 1, 0, 1)[:record.HeaderSize]
+	binary.BigEndian.PutUint32(empty[8:], record.HeaderSize-12)
+	binary.BigEndian.PutUint32(empty[57:], 0)
+	binary.BigEndian.PutUint32(empty[17:], crc32.Checksum(empty[crcStart:], castagnoli))
+	large := slices.Concat(empty, testBatch(l.End()+1, 1, 30_000, 1))
+	noError(t, l.Append(large, setOf(large)))
+	batches = append(batches, large)
+	noError(t, d.Close())
+	editFile(t, l.sidecarPath(1), withoutTrailer)
+
+	fs := vfs.NewFault(vfs.Unsynced, "")
+	l = logOf(t, open(t, path, Options{FS: fs}), "t-0")
+	before := slices.Clone(l.tail().pts.Load().published())
+	plannedReads(t, fs, l, batches)
+	after := l.tail().pts.Load().published()
+	if !slices.EqualFunc(before, after, func(a, b point) bool { return a.pos == b.pos && a.kind == b.kind }) {
+		t.Errorf("a read has changed the points from %v to %v", before, after)
+	}
+	plannedReads(t, fs, l, batches)
 }
