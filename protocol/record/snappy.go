@@ -5,6 +5,7 @@ import (
 	"errors"
 
 	"github.com/klauspost/compress/s2"
+	"github.com/klauspost/compress/snappy"
 )
 
 // xerialMagic starts the stream format of snappy-java: a header of 16 bytes, then blocks with a
@@ -62,58 +63,19 @@ func unsnappy(dst, src []byte, limit int) ([]byte, error) {
 
 func unsnappyBlock(dst, src []byte, limit int) ([]byte, error) {
 	n, err := s2.DecodedLen(src)
-	if err != nil || n > maxSnappyRatio*len(src) || !plainSnappy(src) {
+	if err != nil || n > maxSnappyRatio*len(src) {
 		return dst, corruptError(Snappy, errSnappy)
 	}
 	if n > limit {
 		return dst, ErrTooLarge
 	}
 	dst = growCapacity(dst, n)
-	out, err := s2.Decode(dst[len(dst):len(dst)+n], src)
+	// The other decoders of the library accept S2's extensions, which other clients cannot read.
+	out, err := snappy.DecodeStrict(dst[len(dst):len(dst)+n], src)
 	if err != nil || len(out) != n {
 		return dst, corruptError(Snappy, errSnappy)
 	}
 	return dst[:len(dst)+n], nil
-}
-
-// plainSnappy reports whether a block is free of S2's extension: a copy with a one-byte offset of 0
-// repeats the previous offset. The decoder would accept it, but other clients could not read the
-// block. The decoder itself refuses the offset 0 in longer copies.
-func plainSnappy(b []byte) bool {
-	_, n := binary.Uvarint(b)
-	if n <= 0 {
-		return false
-	}
-	for i := n; i < len(b); {
-		tag := b[i]
-		switch tag & 3 {
-		case 0: // literal bytes
-			size := int(tag >> 2)
-			i++
-			if size >= 60 {
-				extra := size - 59
-				if i+extra > len(b) {
-					return false
-				}
-				size = 0
-				for k := extra - 1; k >= 0; k-- {
-					size = size<<8 | int(b[i+k])
-				}
-				i += extra
-			}
-			i += size + 1
-		case 1: // a copy, with 11 bits for the offset
-			if i+2 > len(b) || tag&0xe0 == 0 && b[i+1] == 0 {
-				return false
-			}
-			i += 2
-		case 2: // a copy, with two bytes for the offset
-			i += 3
-		case 3: // a copy, with four bytes for the offset
-			i += 5
-		}
-	}
-	return true
 }
 
 // snappyTo writes the stream format of the Java client.
