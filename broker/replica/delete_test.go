@@ -174,7 +174,8 @@ func TestFollowerSyncsStartsOnce(t *testing.T) {
 		}
 		x.pass(11 * time.Second) // creates the checkpoint
 		// A request that has just begun to wait gets all the new starts in one response.
-		x.produce(1, requests[0].ID, 1)
+		_, code := x.produce(1, requests[0].ID, 1)
+		wantCode(t, "produce", code, protocol.None)
 		synctest.Wait()
 		syncs := g.block()
 		results := x.nodes[1].m.DeleteRecordsOf(requests)
