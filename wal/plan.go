@@ -33,14 +33,14 @@ func (r *reader) beginPlan(s *segment, pts []point, size int64) {
 	// Readers that copy sealed segments always check the headers.
 	r.isFresh = s.recent.Load() != nil && s.dir.nowMs()-s.createdMs <= freshMs && (r.records || s == s.log.tail())
 	r.copyBelow = 0
-	if !r.isFresh {
+	if !r.isFresh && r.memory != nil {
 		// The index does not show a gap between large entries, and an excerpt would take it for damage.
 		if dense, _ := s.log.hints.get(denseHint); dense == 1 {
 			r.copyBelow = copyOldBelow
 		}
 	}
 	r.advised = 0
-	r.wanted = min(posAt(pts, findOffset(pts, r.limit-1)+1, size), posAt(pts, 1, size)+min(r.left, size))
+	r.wanted = min(posAt(pts, findOffset(pts, r.limit-1)+1, size), posAt(pts, 1, size)+2*min(r.left, size))
 }
 
 // planSmall adds the batches of the small entries between two positions to an excerpt.
@@ -142,6 +142,9 @@ func (r *reader) addIndexed(f *readFile, pts []point, end int64) bool {
 // position end. It reads only their headers.
 func (r *reader) addLarge(f *readFile, pt point, end int64) (more bool, err error) {
 	pos := pt.pos
+	if !r.isFresh && end-pos >= r.copyBelow {
+		r.adviseFrom(f, pos)
+	}
 	if pt.kind == largePoint {
 		pos += int64(prefixOf(end - pos))
 	}
@@ -199,7 +202,6 @@ func (r *reader) readHeader(f *readFile, pos, end int64, ahead bool) (record.Bat
 		if r.window == nil {
 			r.window = buffer.Get(indexInterval)
 		}
-		r.adviseFrom(f, pos)
 		n := int64(record.HeaderSize)
 		if ahead {
 			n = min(indexInterval, end-pos)
@@ -217,13 +219,15 @@ func (r *reader) readHeader(f *readFile, pos, end int64, ahead bool) (record.Bat
 // read, which is seldom smaller.
 const adviseBytes = 256 << 10
 
-// adviseFrom asks for read-ahead before a header is read. The kernel would take the reads of headers
-// for random access, and fetch each header, and later each batch, with a disk read of its own.
+// adviseFrom asks for read-ahead before the headers of large entries are read. The kernel would take
+// that for random access, and fetch each header, and later each batch, with a disk read of its own. The
+// request includes the reader's next Fetch, because it replaces the kernel's own read-ahead. Entries that
+// are copied need none: they are read sequentially, which the kernel serves a third faster.
 func (r *reader) adviseFrom(f *readFile, pos int64) {
-	if pos+record.HeaderSize <= r.advised || r.wanted-pos <= 2*indexInterval {
+	if pos < r.advised || r.wanted-pos <= 2*indexInterval {
 		return // a consumer at the end of the log pays nothing
 	}
-	for r.advised = max(r.advised, pos); r.advised < min(r.wanted, pos+4*adviseBytes); r.advised += adviseBytes {
+	for r.advised = pos; r.advised < min(r.wanted, pos+8*adviseBytes); r.advised += adviseBytes {
 		vfs.WillNeed(f, r.advised, min(adviseBytes, r.wanted-r.advised))
 	}
 }

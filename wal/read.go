@@ -125,7 +125,7 @@ type reader struct {
 	// These fields concern the current segment.
 	isFresh   bool    // see freshMs
 	copyBelow int64   // for excerpts
-	wanted    int64   // about the position at which the read ends
+	wanted    int64   // about the position at which the next read of this size would end
 	advised   int64   // read-ahead has been requested up to this position
 	learned   []point // points with the prefixes that the index lacks
 	sawEmpty  bool    // there was a batch without records since the last point
