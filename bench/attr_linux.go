@@ -1,9 +1,12 @@
 package main
 
 import (
+	"os"
 	"syscall"
 	"time"
 	"unsafe"
+
+	"golang.org/x/sys/unix"
 )
 
 // diesWithParent makes the kernel kill a broker when the benchmark ends, however it ends.
@@ -19,4 +22,17 @@ func processorTime(pid int) (time.Duration, error) {
 		return 0, errno
 	}
 	return time.Duration(t.Nano()), nil
+}
+
+// evictFile removes a file from the page cache.
+func evictFile(path string) error {
+	f, err := os.Open(path)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	if err := f.Sync(); err != nil { // dirty pages would stay
+		return err
+	}
+	return unix.Fadvise(int(f.Fd()), 0, 0, unix.FADV_DONTNEED)
 }

@@ -14,6 +14,8 @@ var diesWithParent *syscall.SysProcAttr
 // processorTime works on Linux only, like everything that reads /proc.
 func processorTime(int) (time.Duration, error) { return 0, errors.ErrUnsupported }
 
+func evictFile(string) error { return errors.ErrUnsupported }
+
 // measureNetwork needs the network namespaces of Linux.
 func measureNetwork([]string) error { return errors.ErrUnsupported }
 

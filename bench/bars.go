@@ -45,7 +45,8 @@ var topics = []topic{
 		{work: "5,000/s of 1 KiB", name: "end-to-end p99 ms", ratio: 0.4},
 		{work: "5,000/s of 1 KiB", name: "CPU us/record", ratio: 0.85},
 	}},
-	{"Everyday traffic", slices.Concat(steadyFigures, smallBatchFigures)},
+	{"Everyday traffic", slices.Concat(steadyFigures, smallBatchFigures, jsonFigures())},
+	{"Backlogs", backlogFigures},
 	{"TLS and logins", []figure{
 		{work: "TLS, produce 1 KiB", name: "CPU s/GiB", ratio: 0.7},
 		{work: "TLS, consume 1 KiB", name: "CPU s/GiB", ratio: 0.7},

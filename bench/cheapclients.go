@@ -2,6 +2,7 @@ package main
 
 import (
 	"bufio"
+	"bytes"
 	"crypto/tls"
 	"encoding/binary"
 	"fmt"
@@ -14,6 +15,7 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
@@ -116,15 +118,27 @@ func (c *cheapClient) eachPartition(rest func(partition int)) {
 
 // formatBatch returns a batch with a value of the given size for each key.
 func formatBatch(at time.Time, size int, keys ...string) []byte {
+	records, value := make([]kmsg.Record, len(keys)), make([]byte, size)
+	for i, key := range keys {
+		records[i] = kmsg.Record{Key: []byte(key), Value: value}
+	}
+	return encodeBatch(at, records, nil)
+}
+
+// encodeBatch returns a batch of records. compressor may be nil.
+func encodeBatch(at time.Time, records []kmsg.Record, compressor kgo.Compressor) []byte {
 	b := kmsg.RecordBatch{Magic: 2, ProducerID: -1, ProducerEpoch: -1, FirstSequence: -1,
 		FirstTimestamp: at.UnixMilli(), MaxTimestamp: at.UnixMilli(),
-		NumRecords: int32(len(keys)), LastOffsetDelta: int32(len(keys) - 1)}
+		NumRecords: int32(len(records)), LastOffsetDelta: int32(len(records) - 1)}
 	var one []byte
-	value := make([]byte, size)
-	for i, key := range keys {
-		r := kmsg.Record{OffsetDelta: int32(i), Key: []byte(key), Value: value}
+	for i, r := range records {
+		r.OffsetDelta = int32(i)
 		one = r.AppendTo(one[:0]) // begins with a length of 0
 		b.Records = append(binary.AppendVarint(b.Records, int64(len(one)-1)), one[1:]...)
+	}
+	if compressor != nil {
+		compressed, codec := compressor.Compress(new(bytes.Buffer), b.Records)
+		b.Records, b.Attributes = compressed, int16(codec)
 	}
 	raw := b.AppendTo(nil)
 	binary.BigEndian.PutUint32(raw[8:], uint32(len(raw)-12))

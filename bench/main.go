@@ -47,7 +47,7 @@ func measure() error {
 	runs := flag.Int("runs", keptRuns, "runs of each broker, after the warm-up")
 	factor := flag.Float64("scale", 1, "factor for sizes, counts and times; the figures are only "+
 		"kept if it is 1")
-	only := flag.String("only", "^("+strings.Join(publishedPhases, "|")+")$",
+	only := flag.String("only", "^("+strings.Join(publishedPhases(), "|")+")$",
 		"run only the phases that match this regular expression: "+strings.Join(known, ", "))
 	dir := flag.String("dir", filepath.Join("bin", "bench-data"),
 		"directory for the brokers' data; needs 30 GiB")

@@ -27,11 +27,14 @@ lowest and highest in parentheses.
 In these rows, at least one of Kafka's runs was as good as one of Weir's:
 
 %s
-Weir's median is worse only with the backlog. Small batches are copied through a buffer, because each entry of a segment
-has a length prefix that clients must not receive. Reading into the buffer takes 43%% of Weir's CPU time, and sending it 40%%.
-Kafka uses sendfile, as Weir does for large batches. Other consumers, and producers of 100 B records, are bound by the
-client's CPU time. Nodes 20 ms apart share the CPUs with the producers and the emulated link. With three replicas, both
-brokers had half their usual throughput in their first run.
+Weir's median is worse only with backlogs. Each entry of a segment has a length prefix that clients must not receive,
+so Weir cannot send many batches with one sendfile, as Kafka does. It copies old batches below 20 KiB through a buffer,
+and the kernel uses four fifths of that CPU time. From a cold cache, the copies add to the time of the disk reads.
+Large batches are not copied: with 88 KB, Weir needs less CPU time than Kafka.
+[Rewriting segments](decisions/0009-cleaned-files.md) with fewer prefixes costs more than a few replays save.
+
+Other consumers, and producers of 100 B records, are bound by the client's CPU time. Nodes 20 ms apart share the CPUs
+with the producers and the emulated link. The throughput with three replicas varies by a factor of two in both brokers.
 
 **Produce throughput depends on the disk.** The disk of these runs writes 1.4 to 1.6 GB/s. With 2 processors (AMD EPYC)
 and a disk that writes 360 to 550 MB/s, Weir reached 0.86 times Kafka's throughput with 1 KiB records (commit fab6b455).
@@ -39,16 +42,17 @@ With 64 MiB segments in both, it reached 1.05, and 0.64 with tiered storage (com
 ` + "`bench/results/profiles.json`" + ` has the measurements and profiles.
 
 * Weir's segments have at most 64 MiB, and it syncs each full one in the background. Kafka's have 1 GiB by default, so its
-  records stay in the page cache in runs of this size. When the syncs saturate the disk, an append waits behind them
-  whenever the file system needs the disk to allocate blocks or to create a segment.
+  records stay in the page cache in runs of this size. Appends wait for the file system's journal, which shares the disk
+  with those syncs. On Linux, Weir [keeps the disk's queue short](decisions/0039-write-back-in-steps.md), which those
+  commits did not.
 * Tiered storage in a local directory writes each record twice. Weir also reads, verifies and indexes each segment, and
   syncs its object before it deletes the local records.
 
 ## Method
 
-* Commit %s, measured on %s with %s.
+* Unless a table is listed below, the figures are of %s
 * Brokers and clients share the machine, so the figures say nothing about real networks or large servers. Compare the
-  ratios: absolute figures vary on a virtual machine. The client is franz-go, except for the backlog and
+  ratios: absolute figures vary on a virtual machine. The client is franz-go, except for backlogs, JSON and
   ` + "`flush.messages=1`" + `, which use a minimal client of the benchmark.
 * Kafka has a 1 GiB heap and its standard JVM options, and deletes files after one second. Unless a row says otherwise,
   both brokers use their default configs and acknowledge records without fsync, but groups do not wait:
@@ -74,15 +78,15 @@ func publishedFiles(root string) (map[string]string, error) {
 	if err != nil {
 		return nil, err
 	}
-	o, err := mergePublished(all)
+	o, err := headline.mergePhases(all)
 	if err != nil {
 		return nil, err
 	}
-	first, err := o.measure(headline)
+	first, err := o.measure(headline.rows)
 	if err != nil {
 		return nil, err
 	}
-	page, err := formatPage(o, first)
+	page, err := formatPage(all, o, first)
 	if err != nil {
 		return nil, err
 	}
@@ -101,12 +105,23 @@ func publishedFiles(root string) (map[string]string, error) {
 	}, nil
 }
 
-// formatPage returns docs/benchmarks.md, which begins with the rows in first.
-func formatPage(o outcome, first []measured) (string, error) {
+// formatPage returns docs/benchmarks.md, which begins with the rows first of the outcome head.
+func formatPage(all []outcome, head outcome, first []measured) (string, error) {
 	var page strings.Builder
-	fmt.Fprintf(&page, pageHead, o.Kafka, formatTable(first))
+	fmt.Fprintf(&page, pageHead, head.Kafka, formatTable(first))
 	notAhead := listNotAhead(first)
+	origins := head.origin() + "."
 	for _, s := range sections {
+		o, err := s.mergePhases(all)
+		if err != nil {
+			return "", err
+		}
+		if o.Kafka != head.Kafka {
+			return "", fmt.Errorf("the table %q compares with Kafka %s, not %s: run make bench", s.title, o.Kafka, head.Kafka)
+		}
+		if o.Commit != head.Commit || o.Machine != head.Machine {
+			origins += fmt.Sprintf("\n  * %s: %s.", s.title, o.origin())
+		}
 		rows, err := o.measure(s.rows)
 		if err != nil {
 			return "", err
@@ -121,8 +136,12 @@ func formatPage(o outcome, first []measured) (string, error) {
 	if notAhead == "" {
 		notAhead = "* None.\n"
 	}
-	fmt.Fprintf(&page, pageTail, notAhead, o.Commit, o.Date, o.Machine)
+	fmt.Fprintf(&page, pageTail, notAhead, origins)
 	return page.String(), nil
+}
+
+func (o outcome) origin() string {
+	return fmt.Sprintf("commit %s, measured on %s with %s", o.Commit, o.Date, o.Machine)
 }
 
 func listNotAhead(rows []measured) (list string) {

@@ -47,7 +47,7 @@ func TestRowsHaveMediansAndSpread(t *testing.T) {
 	}
 }
 
-func TestPublishedPhasesShareCommitAndMachine(t *testing.T) {
+func TestPhasesOfATableShareCommitAndMachine(t *testing.T) {
 	for name, spoil := range map[string]func(*outcome){
 		"":        func(*outcome) {},
 		"commit":  func(o *outcome) { o.Commit = "89abcde" },
@@ -56,13 +56,13 @@ func TestPublishedPhasesShareCommitAndMachine(t *testing.T) {
 		"phase":   func(o *outcome) { o.Phase = "unpublished" },
 	} {
 		var all []outcome
-		for _, phase := range publishedPhases {
+		for _, phase := range headline.phases {
 			o := fixture()
 			o.Phase = phase
 			all = append(all, o)
 		}
 		spoil(&all[1])
-		if _, err := mergePublished(all); (err == nil) != (name == "") {
+		if _, err := headline.mergePhases(all); (err == nil) != (name == "") {
 			t.Errorf("with another %q, the error is %v", name, err)
 		}
 	}

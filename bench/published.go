@@ -6,25 +6,31 @@ import (
 	"slices"
 )
 
-// publishedPhases are the phases whose figures are on the page.
-var publishedPhases = []string{
-	"throughput", "latency", "start", "partitions", "groups", "transactions", "replication", "failover",
-	"clusterstart", "uploads", "manyproducers", "manyconsumers", "flush", "backlog", "tls", "distant", "idlekafka",
-}
-
 // row is a figure on the page. Its work and name are those of an entry in figures.
 type row struct{ label, work, name, unit string }
 
 // section is a table of the page.
 type section struct {
-	title, note string
-	rows        []row
+	title  string
+	phases []string // they measure the rows
+	note   string
+	rows   []row
+}
+
+// publishedPhases returns the phases whose figures are on the page.
+func publishedPhases() []string {
+	all := slices.Clone(headline.phases)
+	for _, s := range sections {
+		all = append(all, s.phases...)
+	}
+	slices.Sort(all)
+	return slices.Compact(all)
 }
 
 const ackGap = "longest gap between acks ms"
 
 // headline is the first table of the page, which the README repeats and the chart shows.
-var headline = []row{
+var headline = section{"the first table", []string{"start", "throughput", "latency", "replication", "failover"}, "", []row{
 	{"Start an empty broker", "start, empty", "ms", "ms"},
 	{"Memory of an empty broker", "start, empty", "RSS MiB", "MiB"},
 	{"Produce 1 KiB records", "produce 1 KiB", "MB/s", "MB/s"},
@@ -32,67 +38,77 @@ var headline = []row{
 	{"Produce latency at 1,000 records/s, p99", "1,000/s of 100 B", "ack p99 ms", "ms"},
 	{"Produce with three replicas", "three replicas, produce 1 KiB", "MB/s", "MB/s"},
 	{"Failover after a leader is killed", "kill -9 of a leader", ackGap, "ms"},
-}
+}}
 
 var sections = []section{
-	{"Throughput and CPU time", "", []row{
+	{"Throughput and CPU time", []string{"throughput", "tls", "uploads"}, "", []row{
 		{"Produce 100 B records", "produce 100 B", "records/s", "records/s"},
 		{"CPU time to produce 100 B records", "produce 100 B", "CPU s/GiB", "s/GiB"},
 		{"Consume 1 KiB records", "consume 1 KiB", "MB/s", "MB/s"},
 		{"CPU time to serve 1 KiB records", "consume 1 KiB", "CPU s/GiB", "s/GiB"},
-		{"Consume 100 B records", "consume 100 B", "records/s", "records/s"},
 		{"CPU time to serve 100 B records", "consume 100 B", "CPU s/GiB", "s/GiB"},
 		{"Produce 1 KiB records with TLS", "TLS, produce 1 KiB", "MB/s", "MB/s"},
 		{"Consume 1 KiB records with TLS", "TLS, consume 1 KiB", "MB/s", "MB/s"},
 		{"Produce with tiered storage", uploadWork, "MB/s", "MB/s"},
 		{"CPU time with tiered storage", uploadWork, "CPU s/GiB", "s/GiB"},
 	}},
-	{"Small batches", "Everyday traffic has keyed records of 300 B and `linger.ms=5`: 5,000 records/s over 1,000 " +
-		"partitions, or\n1,000 records/s over 12 partitions to each of 20 consumers. With `flush.messages=1`, four " +
-		"producers send one record\nfor each partition in a request. The backlog has 100,000 batches of 1 KB in 50 " +
-		"partitions, which the consumers do not decode.", []row{
-		{"CPU time with 1,000 partitions", manyProducersWork, steadyCPU, "µs/record"},
-		{"End-to-end latency with 1,000 partitions, p50", manyProducersWork, steadyLatency, "ms"},
-		{"CPU time with 20 consumers", manyConsumersWork, steadyCPU, "µs/record"},
-		{"Produce with `flush.messages=1` to 200 partitions", flushWork, "records/s", "records/s"},
-		{"20 consumers catch up on a backlog", backlogWork, "MB/s", "MB/s"},
-		{"Peak memory while they catch up", backlogWork, peakRSS, "MiB"},
-	}},
-	{"Latency", "At 1,000 records/s, records have 100 B and one partition; at 5,000, 1 KiB and six.", []row{
-		{"Produce at 1,000 records/s, p50", "1,000/s of 100 B", "ack p50 ms", "ms"},
-		{"End to end at 1,000 records/s, p50", "1,000/s of 100 B", "end-to-end p50 ms", "ms"},
-		{"End to end at 1,000 records/s, p99", "1,000/s of 100 B", "end-to-end p99 ms", "ms"},
-		{"Produce at 5,000 records/s, p50", "5,000/s of 1 KiB", "ack p50 ms", "ms"},
-		{"Produce at 5,000 records/s, p99", "5,000/s of 1 KiB", "ack p99 ms", "ms"},
-	}},
-	{"Partitions, groups and transactions", "The partitions are empty. Weir creates a partition's files at " +
-		"its first record, and opens its log on first use.\nThe transactions run one after another, so their " +
-		"rate shows their latency.", []row{
-		{"Create 1,000 partitions", "10,000 partitions", "1,000 created ms", "ms"},
-		{"Restart with 10,000 partitions", "10,000 partitions", "start, clean ms", "ms"},
-		{"The same after kill -9", "10,000 partitions", "start after kill -9 ms", "ms"},
-		{"1,000 members join a classic group", "1,000 members, classic", "all join ms", "ms"},
-		{"1,000 members join a KIP-848 group", "1,000 members, consumer", "all join ms", "ms"},
-		{"Consume, transform, produce", "consume-transform-produce", "transactions/s", "transactions/s"},
-	}},
-	{"Three brokers", "Topics have replication factor 3 and `min.insync.replicas=2`. Failover is the longest " +
-		"gap between a producer's\nacknowledgements. Kafka waits for the broker's session to time out, while Weir " +
-		"checks a broker\nas soon as its connections close. Idle nodes have 100 partitions. With a round trip of " +
-		"20 ms between the nodes, they use\nSASL_SSL, and Kafka has " +
-		"[larger buffers and fetch sizes](../bench/network_linux.go). Throughput is then that of 48 " +
-		"producers\nto six partitions, and latency is measured without that load.", []row{
-		{"Start an empty cluster", "three brokers start, empty", "ms", "ms"},
-		{"CPU time of three idle nodes", bothIdle, idleCPU, "ms/s"},
-		{"Memory of three idle nodes", bothIdle, "RSS MiB", "MiB"},
-		{"CPU time of all three to produce", "three replicas, produce 1 KiB", "CPU s/GiB", "s/GiB"},
-		{"Replicated produce latency, p50", "three replicas, 1,000/s of 100 B", "ack p50 ms", "ms"},
-		{"Replicated produce latency, p99", "three replicas, 1,000/s of 100 B", "ack p99 ms", "ms"},
-		{"Produce with nodes 20 ms apart", distantWork, "MB/s", "MB/s"},
-		{"Produce latency with nodes 20 ms apart, p50", distantWork, "ack p50 ms", "ms"},
-		{"Failover after the controller is killed", "kill -9 of a leader that is the controller", ackGap, "ms"},
-		{"Failover at a clean shutdown", "SIGTERM of a leader", ackGap, "ms"},
-		{"New leader after a broker freezes", "SIGSTOP of a leader", "another leader ms", "ms"},
-	}},
+	{"Small batches", []string{"manyproducers", "manyconsumers", "flush"},
+		"Everyday traffic has keyed records of 300 B and `linger.ms=5`: 5,000 records/s over 1,000 " +
+			"partitions, or\n1,000 records/s over 12 partitions to each of 20 consumers. With `flush.messages=1`, four " +
+			"producers send one record\nfor each partition in a request.", []row{
+			{"CPU time with 1,000 partitions", manyProducersWork, steadyCPU, "µs/record"},
+			{"End-to-end latency with 1,000 partitions, p50", manyProducersWork, steadyLatency, "ms"},
+			{"CPU time with 20 consumers", manyConsumersWork, steadyCPU, "µs/record"},
+			{"Produce with `flush.messages=1` to 200 partitions", flushWork, "records/s", "records/s"},
+		}},
+	{"Backlogs", []string{"backlog"},
+		"A backlog has 8 MiB in each of 48 partitions. The Java producer's default batch size is 16 KB. Weir is " +
+			"restarted\nbefore each run, while Kafka's JVM stays warm. Twenty consumers read the backlog from the page " +
+			"cache, or one reads it\nfrom the disk. They do not decode the records.", []row{
+			{"CPU time for 1 KB batches after a restart", smallRestarted, "CPU s/GiB", "s/GiB"},
+			{"CPU time for 16 KB batches after a restart", largeRestarted, "CPU s/GiB", "s/GiB"},
+			{"Peak memory for 1 KB batches", smallRestarted, peakRSS, "MiB"},
+			{"Read 1 KB batches from a cold cache", smallCold, "MB/s", "MB/s"},
+			{"Read 16 KB batches from a cold cache", largeCold, "MB/s", "MB/s"},
+			{"First Fetch of 16 KB batches from a cold cache", largeCold, firstFetch, "ms"},
+		}},
+	{"Compressed JSON", []string{"json"},
+		"Batches have 100 records of about 450 B. Both brokers decompress them to validate the records.", jsonRows()},
+	{"Latency", []string{"latency"},
+		"At 1,000 records/s, records have 100 B and one partition; at 5,000, 1 KiB and six.", []row{
+			{"End to end at 1,000 records/s, p50", "1,000/s of 100 B", "end-to-end p50 ms", "ms"},
+			{"End to end at 1,000 records/s, p99", "1,000/s of 100 B", "end-to-end p99 ms", "ms"},
+			{"Produce at 5,000 records/s, p99", "5,000/s of 1 KiB", "ack p99 ms", "ms"},
+		}},
+	{"Partitions, groups and transactions", []string{"partitions", "groups", "transactions"},
+		"The partitions are empty. Weir creates a partition's files at " +
+			"its first record, and opens its log on first use.\nThe transactions run one after another, so their " +
+			"rate shows their latency.", []row{
+			{"Create 1,000 partitions", "10,000 partitions", "1,000 created ms", "ms"},
+			{"Restart with 10,000 partitions", "10,000 partitions", "start, clean ms", "ms"},
+			{"The same after kill -9", "10,000 partitions", "start after kill -9 ms", "ms"},
+			{"1,000 members join a classic group", "1,000 members, classic", "all join ms", "ms"},
+			{"1,000 members join a KIP-848 group", "1,000 members, consumer", "all join ms", "ms"},
+			{"Consume, transform, produce", "consume-transform-produce", "transactions/s", "transactions/s"},
+		}},
+	{"Three brokers", []string{"clusterstart", "idlekafka", "replication", "distant", "failover"},
+		"Topics have replication factor 3 and `min.insync.replicas=2`. Failover is the longest " +
+			"gap between a producer's\nacknowledgements. Kafka waits for the broker's session to time out, while Weir " +
+			"checks a broker\nas soon as its connections close. Idle nodes have 100 partitions. With a round trip of " +
+			"20 ms between the nodes, they use\nSASL_SSL, and Kafka has " +
+			"[larger buffers and fetch sizes](../bench/network_linux.go). Throughput is then that of 48 " +
+			"producers\nto six partitions.", []row{
+			{"Start an empty cluster", "three brokers start, empty", "ms", "ms"},
+			{"CPU time of three idle nodes", bothIdle, idleCPU, "ms/s"},
+			{"Memory of three idle nodes", bothIdle, "RSS MiB", "MiB"},
+			{"CPU time of all three to produce", "three replicas, produce 1 KiB", "CPU s/GiB", "s/GiB"},
+			{"Replicated produce latency, p50", "three replicas, 1,000/s of 100 B", "ack p50 ms", "ms"},
+			{"Replicated produce latency, p99", "three replicas, 1,000/s of 100 B", "ack p99 ms", "ms"},
+			{"Produce with nodes 20 ms apart", distantWork, "MB/s", "MB/s"},
+			{"Failover after the controller is killed", "kill -9 of a leader that is the controller", ackGap, "ms"},
+			{"Failover at a clean shutdown", "SIGTERM of a leader", ackGap, "ms"},
+			{"New leader after a broker freezes", "SIGSTOP of a leader", "another leader ms", "ms"},
+		}},
 }
 
 // sample summarizes the runs of one broker.
@@ -128,11 +144,11 @@ func (m measured) isAhead() bool {
 	return m.weir.highest < m.kafka.lowest
 }
 
-// mergePublished returns the published phases as one outcome. Figures of different commits or
-// machines are not comparable, so it rejects a mixture.
-func mergePublished(all []outcome) (outcome, error) {
+// mergePhases returns the phases of a table as one outcome. Figures of different commits or machines
+// are not comparable, so it rejects a mixture.
+func (s section) mergePhases(all []outcome) (outcome, error) {
 	var merged outcome
-	for n, phase := range publishedPhases {
+	for n, phase := range s.phases {
 		i := slices.IndexFunc(all, func(o outcome) bool { return o.Phase == phase })
 		if i < 0 {
 			return outcome{}, fmt.Errorf("the phase %s has no results: run make bench", phase)

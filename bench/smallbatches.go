@@ -5,16 +5,10 @@ import (
 	"time"
 )
 
-const (
-	flushWork   = "flush.messages=1, 200 partitions"
-	backlogWork = "20 consumers read a backlog"
-)
+const flushWork = "flush.messages=1, 200 partitions"
 
 var smallBatchFigures = []figure{
 	{work: flushWork, name: "records/s", quantile: 0.5, higherIsBetter: true},
-	{work: backlogWork, name: peakRSS, quantile: 0.5},
-	{work: backlogWork, name: "MB/s", quantile: 0.5, higherIsBetter: true},
-	{work: backlogWork, name: "CPU s/GiB", quantile: 0.5},
 }
 
 // flushed measures four producers whose requests have one record for each partition, with an fsync
@@ -39,30 +33,6 @@ func (s *suite) flushed() error {
 				}
 				return err
 			})
-		})
-	})
-}
-
-// readBacklog measures consumers that catch up on batches of one record.
-func (s *suite) readBacklog() error {
-	small := smallBatches()
-	return s.withBrokers(func(brokers []*broker) error {
-		for _, b := range brokers {
-			if err := small.create(b); err != nil {
-				return err
-			}
-		}
-		return s.takeTurns(brokers, backlogWork, func(b *broker, _ int) (result, error) {
-			if err := b.resetPeakRSS(); err != nil {
-				return nil, err
-			}
-			r, err := measureClients(b, 20, len(small.batch), func(c *cheapClient) error {
-				return c.consume(small, func() bool { return c.bytes < s.bytes(2*small.bytes()) })
-			})
-			if err == nil {
-				r[peakRSS], err = b.memory("VmHWM:")
-			}
-			return r, err
 		})
 	})
 }

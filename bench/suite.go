@@ -46,6 +46,7 @@ var phases = []phase{
 	{"throughput", (*suite).throughput},
 	{"reading", (*suite).reading},
 	{"compressed", (*suite).compressed},
+	{"json", (*suite).compressedJSON},
 	{"latency", (*suite).latencies},
 	{"besideidle", (*suite).besideIdle},
 	{"spread", (*suite).spread},
