@@ -90,5 +90,10 @@ func WouldBlock(err error) bool { return errors.Is(err, syscall.EAGAIN) }
 // IsInterrupted reports whether a signal has interrupted a system call, which must be repeated.
 func IsInterrupted(err error) bool { return errors.Is(err, syscall.EINTR) }
 
+// IsRejectedCall reports whether Linux, an emulator or a sandbox does not offer or permit a system call.
+func IsRejectedCall(err error) bool {
+	return errors.Is(err, errors.ErrUnsupported) || errors.Is(err, syscall.EPERM) || errors.Is(err, syscall.EINVAL)
+}
+
 // IsBeyondData reports whether a seek for data has found only a hole up to the end of the file.
 func IsBeyondData(err error) bool { return errors.Is(err, syscall.ENXIO) }

@@ -1,10 +1,11 @@
 package vfs
 
 import (
-	"errors"
 	"io/fs"
 
 	"golang.org/x/sys/unix"
+
+	"weir/internal/syserr"
 )
 
 // WriteBack starts to write n bytes at off to the disk, and waits for the bytes before off. It makes
@@ -18,7 +19,7 @@ func (f osFile) WriteBack(off, n int64) error {
 	if err == nil && off > 0 { // a length of 0 would mean the whole file
 		err = syncRange(0, off, unix.SYNC_FILE_RANGE_WAIT_BEFORE)
 	}
-	if err == nil || errors.Is(err, errors.ErrUnsupported) || errors.Is(err, unix.EPERM) || errors.Is(err, unix.EINVAL) {
+	if err == nil || syserr.IsRejectedCall(err) {
 		return nil
 	}
 	return &fs.PathError{Op: "sync_file_range", Path: f.Name(), Err: err}
