@@ -16,7 +16,7 @@ import (
 // Invariants:
 //
 //  1. The segment is pinned (pin.go), so its bytes are those that were planned, or reading fails.
-//  2. All headers but those of large entries of at least copyBelow bytes are checked, and the last
+//  2. All headers are checked, except in large entries of at least copyBelow bytes, and the last
 //     batch must end where it was planned to. So damage cannot shift the bytes of a response.
 //  3. The offset after each run is known, so that the base offset of the next batch is checked too.
 type excerpt struct {

@@ -47,17 +47,17 @@ func TestIdleLogIsNotReadAfterAKill(t *testing.T) {
 					return g.read.Load()
 				}
 				if !killsFirst {
-					time.Sleep(36 * time.Second) // virtual, like all times here
+					time.Sleep(36 * time.Second) // virtual: idleAfterMs, and the next checkpoint
 				} else if n := load(); n < 400_000 {
 					t.Fatalf("only %d bytes were verified", n)
 				} else {
-					time.Sleep(6 * time.Second)
+					time.Sleep(6 * time.Second) // virtual: a loaded log is saved at the next checkpoint
 				}
 				if n := load(); n != 0 {
 					t.Errorf("the load has read %d bytes of the segment", n)
 				}
 				g.n.Store(0)
-				time.Sleep(6 * time.Second)
+				time.Sleep(6 * time.Second) // virtual: one more checkpoint
 				if syncs, due := g.n.Load(), b.m.dirs[0].scheduler.list(taskIdle); syncs > 0 || len(due) > 0 {
 					t.Errorf("a saved log was synced %d times; still visited: %v", syncs, len(due) > 0)
 				}
@@ -75,7 +75,7 @@ func TestIdleSyncsAreLimited(t *testing.T) {
 		b.set("t", "retention.ms", "-1")
 		expect := func(when string, after time.Duration, want int32) {
 			t.Helper()
-			time.Sleep(after) // virtual
+			time.Sleep(after) // virtual: the checkpoint timer must fire
 			if n := g.n.Load(); n != want {
 				t.Errorf("%s: %d syncs, want %d", when, n, want)
 			}
