@@ -98,16 +98,21 @@ func (f *flusher) stateLocked() state {
 	st := f.saved
 	segs := l.view.Load().segs // before the start, which retention raises first
 	st.start = l.start.Load()
-	first := segs[findSegment(segs, st.start)].index
-	if segs[0].findings().firstDamage(st.start, segs[0].base) != nil {
-		first-- // files are missing before it
-	}
-	st.hints = withHint(l.hints.clone(), firstHint, int64(first))
+	st.hints = withHint(l.hints.clone(), firstHint, firstHintOf(segs, st.start))
 	st.serial = l.dir.journal.serials.Add(1)
 	st.size = l.size.Load()
 	st.source = f
 	st.generation = f.generation.Load()
 	return st
+}
+
+// firstHintOf returns the value of firstHint for a log that starts at the offset start.
+func firstHintOf(segs []*segment, start int64) int64 {
+	first := segs[findSegment(segs, start)].index
+	if segs[0].findings().firstDamage(start, segs[0].base) != nil {
+		first-- // files are missing before it
+	}
+	return int64(first)
 }
 
 // needsSave reports whether a clean stop must save anything for the log.

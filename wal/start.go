@@ -135,10 +135,6 @@ func (p *StartProposal) deleteSegments() error {
 func (f *flusher) addProposedStart(st *state) {
 	if start := f.proposedStart.Load(); start > st.start {
 		segs := f.log.view.Load().segs
-		first := segs[findSegment(segs, start)].index
-		if segs[0].findings().firstDamage(start, segs[0].base) != nil {
-			first-- // files are missing before it
-		}
-		st.start, st.hints = start, withHint(st.hints, firstHint, int64(first))
+		st.start, st.hints = start, withHint(st.hints, firstHint, firstHintOf(segs, start))
 	}
 }
