@@ -11,7 +11,18 @@ type scope struct {
 	withGone bool     // consumers that have left or disconnected count
 }
 
-// topicsOf returns the sorted topics in a scope, and sets g.remembered. docs/control.md has the rules.
+// topicsOf returns the sorted topics in a scope, and sets g.remembered. Unless the scope names them,
+// they are the topics of:
+//
+//   - the members, including new matches of a KIP-848 pattern;
+//   - consumers that an eviction, rebalance, rewind, reset or timeout has removed, until they rejoin, leave
+//     or disconnect;
+//   - with withGone, consumers that have left or disconnected, until a reset or until a new consumer joins;
+//   - the committed offsets, if the group has no members;
+//   - the offsets that a client with manual assignment has fetched, if no consumer has joined, until a reset
+//     after it has disconnected.
+//
+// docs/control.md lists the cases in which a test must name its topics.
 func (c *Control) topicsOf(v view, g *Group, in scope) []string {
 	if len(in.named) > 0 {
 		return sortedSet(in.named)

@@ -52,6 +52,9 @@
 //   - A transaction commits without a member id, and its producer's client id is not the consumer's.
 //   - In a branch, the offset is within the source's records, which a reset does not change.
 //
+// The evidence is kept in memory. If the broker's process has restarted since the reset, an old commit is
+// stored even if it has an epoch.
+//
 // Conversely, a client looks like a consumer from before the reset in these cases:
 //
 //   - It has the client id of one that has closed since, and seeks to that consumer's position.
