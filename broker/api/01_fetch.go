@@ -23,12 +23,12 @@ import (
 // the follower (KIP-1166).
 // Needs: READ on Topic; CLUSTER_ACTION on Cluster for a follower.
 // Only old clients may send versions 0 to 3, whose records are converted to message sets.
+// A batch that compaction has emptied shows a client where its next Fetch begins.
 // Differs from Kafka:
 //   - A response contains whole batches only. If the size limit ends within a batch, Kafka sends
 //     the beginning of that batch, which no client can use.
 //   - Batches that compaction has emptied are omitted, because some clients cannot handle them.
-//     Only a client that has read the last record gets such a batch, at the end of its wait: the
-//     batch shows where the next Fetch begins.
+//     Only a client that has read the last record gets such a batch, at the end of its wait.
 //   - The quota consumer_byte_rate counts the bytes of record batches, without the rest of the
 //     response.
 //   - A client gets a batch that is larger than its consumer_byte_rate allows in all quota windows,

@@ -21,10 +21,9 @@ type Fetched struct {
 // AppendAsFollower appends fetched records; set is the result of record.Check for them. A code
 // other than None means that the response belongs to another epoch or offset, and the follower must
 // fetch again. An error is the log's. If f shows that tombstones or markers were missed, the log is
-// truncated instead.
+// truncated instead. A repair needs the follower's high watermark as proof that records are committed.
 //
-// Differs from Kafka: a follower's high watermark does not fall to that of a new leader, because a
-// repair needs it as proof that records are committed.
+// Differs from Kafka: a follower's high watermark does not fall to that of a new leader.
 func (p *Partition) AppendAsFollower(f *Fetched, set record.Set, e *Effects) (protocol.Code, error) {
 	switch {
 	case p.failure != protocol.None:

@@ -173,13 +173,15 @@ func (idle IdleProducers) Cutoff(n int) (at Second, ok bool) {
 
 // ExpireIdleProducers removes the producers that have been idle since a cutoff or longer.
 //
+// Where the memory limit has rejected a producer, it continues only after a retry for
+// NOT_LEADER_OR_FOLLOWER, which keeps its batches in order. A replica that loads or catches up with
+// more producers than fit keeps the latest of its log.
+//
 // Differs from Kafka:
 //   - under a memory limit, the longest-idle producers expire before producer.id.expiration.ms if their
 //     state needs too much memory, but none with an open transaction or a write in the last five minutes,
 //     by the broker's clock. If that is not enough, new producers get the retriable NOT_ENOUGH_REPLICAS.
-//     An expired producer counts as new. Where a producer was rejected, it continues only after a retry
-//     for NOT_LEADER_OR_FOLLOWER, which keeps its batches in order. A replica that loads or catches up
-//     with more producers than fit keeps the latest of its log. Kafka has no such bound.
+//     An expired producer counts as new. Kafka has no such bound.
 func (h *hardState) ExpireIdleProducers(cutoff Second) {
 	t := &h.producers
 	t.remove(func(p *producer) bool { return p.idleSince <= cutoff })

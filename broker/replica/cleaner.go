@@ -12,16 +12,20 @@ import (
 
 // cleaner compacts the logs of topics with cleanup.policy=compact, as Kafka's LogCleaner does.
 //
+// Without the first batch of each leader epoch, a replica that has copied a compacted log could miss,
+// as the leader, that a follower has diverged.
+//
 // Differs from Kafka:
 //   - log compaction keeps the first and the last batch of each segment, and the first batch of each
 //     leader epoch, even if all their records were removed. Clients do not receive these empty
-//     batches. In Kafka, a replica that has copied a compacted log can miss, as the leader, that a
-//     follower has diverged.
+//     batches.
 //   - log compaction keeps tombstones and transaction markers beyond delete.retention.ms until all
 //     assigned replicas have compacted their logs that far. In Kafka, deleted keys and aborted
 //     records come back if a replica that was absent for that long becomes the leader.
-//   - log compaction can briefly use twice log.cleaner.dedupe.buffer.size, while its table of keys
-//     grows to that size. A log with few keys takes less. Under a memory limit, the default shrinks to fit.
+//   - log compaction can briefly use twice log.cleaner.dedupe.buffer.size. Under a memory limit, the
+//     default shrinks to fit.
+//
+// That peak occurs while the table of keys grows to its full size. A log with few keys takes less.
 //
 // Every log.cleaner.backoff.ms, it starts one worker for each log that needs compaction, up to
 // log.cleaner.threads. Each worker compacts the log with the highest dirty ratio, then the next
