@@ -1,23 +1,61 @@
 package compat
 
 import (
-	"bufio"
-	"fmt"
-	"io"
+	"net"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"regexp"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
+
+	"weir-compat/internal/manual"
 )
 
-// tutorialStep matches a block of commands, and the output that the page shows after it, if any.
-var tutorialStep = regexp.MustCompile("(?s)```sh\n(.*?)```\n(?:\n```text\n(.*?)```\n)?")
+// readPage returns a page of the manual, and the binary for its commands, which also need these programs.
+func readPage(t *testing.T, name string, programs ...string) (page, binary string) {
+	long(t)
+	for _, program := range append(programs, "bash") {
+		if _, err := exec.LookPath(program); err != nil {
+			t.Skip("the page's commands need " + program + ", which .ci/run installs")
+		}
+	}
+	root, err := Root()
+	mustSucceed(t, err)
+	binary, err = Binary()
+	mustSucceed(t, err)
+	return manual.Read(t, root, name), binary
+}
 
-func TestTutorial(t *testing.T) { runPage(t, "tutorial.md") }
+func freePort(t *testing.T) string {
+	_, port, err := net.SplitHostPort(FreeAddress(t))
+	mustSucceed(t, err)
+	return port
+}
+
+func checkCleanedUp(t *testing.T, shell *manual.Shell) {
+	if left, err := os.ReadDir(shell.Dir); err != nil || len(left) > 0 {
+		t.Errorf("the page leaves %v behind (error: %v)", left, err)
+	}
+}
+
+var htmlTags = regexp.MustCompile(`(\s|<[^>]*>)+`)
+
+func TestTutorial(t *testing.T) {
+	page, binary := readPage(t, "tutorial.md", "curl")
+	shell, steps := manual.StartAtDefaults(t, binary, freePort(t), page)
+	var console string
+	for _, step := range steps {
+		console += htmlTags.ReplaceAllString(shell.Browse(step.Intro), " ")
+		shell.Follow(step)
+	}
+	if !strings.Contains(console, "Lag Topics billing Empty 1 orders") {
+		t.Errorf("the console does not show the group's lag:\n%s", console)
+	}
+	checkCleanedUp(t, shell)
+}
+
+func TestFailoverPage(t *testing.T) { runPage(t, "failover.md") }
 
 func TestBackupPage(t *testing.T) { runPage(t, "backup.md") }
 
@@ -25,49 +63,25 @@ func TestSecurityPage(t *testing.T) { runPage(t, "security.md") }
 
 // runPage checks that a page's commands run in one shell, with free ports, and print what the page shows.
 func runPage(t *testing.T, name string) {
-	long(t)
-	for _, program := range []string{"bash", "kcat", "curl"} {
-		if _, err := exec.LookPath(program); err != nil {
-			t.Skip("the tutorial's commands need " + program + ", which .ci/run installs")
-		}
-	}
-	root, err := Root()
-	if err != nil {
-		t.Fatal(err)
-	}
-	text, err := os.ReadFile(filepath.Join(root, "docs", name))
-	if err != nil {
-		t.Fatal(err)
-	}
-	page := string(text)
+	page, binary := readPage(t, name, "kcat", "curl")
 	for _, port := range []string{"9092", "9093", "9094", "9192", "9193", "9194", "8081", "8082", "8443"} {
 		page = strings.ReplaceAll(page, "127.0.0.1:"+port, FreeAddress(t))
 	}
-	steps := tutorialStep.FindAllStringSubmatch(page, -1)
-	if len(steps) == 0 || len(steps) != strings.Count(page, "```sh") {
-		t.Fatalf("found %d steps, want one for each block of commands", len(steps))
-	}
-	dir := t.TempDir()
-	shell := startShell(t, dir)
-	for _, step := range steps {
-		commands, want := step[1], strings.TrimSpace(step[2])
-		got := shell.run(commands)
+	shell := manual.StartShell(t, binary)
+	for _, step := range manual.Steps(t, page) {
+		if !strings.HasPrefix(step.Commands, "weir cluster status") {
+			shell.Follow(step)
+			continue
+		}
 		// These commands only look, and a slow machine may need time to show the failure.
-		onlyLooks := strings.HasPrefix(commands, "weir cluster status")
-		matches := strings.Contains
-		if onlyLooks {
-			matches = hasStatusLines
-		}
-		for end := time.Now().Add(WaitLimit); onlyLooks && !matches(got, want) && time.Now().Before(end); {
-			got = shell.run(commands)
-		}
-		if !matches(got, want) {
-			t.Fatalf("%sprinted\n%swant\n%s", commands, got, want)
+		got := shell.Run(step.Commands)
+		for end := time.Now().Add(WaitLimit); !hasStatusLines(got, step.Output); got = shell.Run(step.Commands) {
+			if time.Now().After(end) {
+				t.Fatalf("%sprinted\n%swant\n%s", step.Commands, got, step.Output)
+			}
 		}
 	}
-	if left, err := os.ReadDir(dir); err != nil || len(left) > 0 {
-		t.Errorf("the tutorial leaves %v behind (error: %v)", left, err)
-	}
+	checkCleanedUp(t, shell)
 }
 
 // statusVariable matches what differs between runs: the cluster id, the version, numbers and padding.
@@ -83,82 +97,4 @@ func hasStatusLines(got, want string) bool {
 		}
 	}
 	return true
-}
-
-// tutorialShell is a bash that ends at the first failed command.
-type tutorialShell struct {
-	t       *testing.T
-	in      io.Writer
-	lines   <-chan string
-	console string // the HTTP address of the first broker
-}
-
-func startShell(t *testing.T, dir string) *tutorialShell {
-	binary, err := Binary()
-	if err != nil {
-		t.Fatal(err)
-	}
-	bin := t.TempDir()
-	if err := os.Symlink(binary, filepath.Join(bin, "weir")); err != nil {
-		t.Fatal(err)
-	}
-	// The shell ends when its input is closed, even if the test is killed, and then kills its jobs.
-	cmd := exec.Command("bash", "-eo", "pipefail", "-c", `trap 'kill -9 $(jobs -p) 2>/dev/null || :' EXIT
-while IFS= read -rd '' commands; do eval "$commands" </dev/null; echo done; done`)
-	cmd.Dir, cmd.Stderr = dir, t.Output()
-	cmd.Env = append(os.Environ(), "PATH="+bin+":"+os.Getenv("PATH"), "WEIR_HTTP_LISTENERS=127.0.0.1:0",
-		"no_proxy=127.0.0.1")
-	cmd.WaitDelay = time.Second
-	in, err := cmd.StdinPipe()
-	if err != nil {
-		t.Fatal(err)
-	}
-	out, err := cmd.StdoutPipe()
-	if err == nil {
-		err = cmd.Start()
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
-	lines := make(chan string, 1000) // more than the tutorial prints
-	go func() {
-		defer close(lines)
-		for s := bufio.NewScanner(out); s.Scan(); {
-			lines <- s.Text()
-		}
-	}()
-	t.Cleanup(func() {
-		_ = in.Close()
-		_ = cmd.Process.Signal(syscall.SIGTERM) // for a command that hangs; the trap still runs
-		_ = cmd.Wait()                          // run has reported a failed command
-	})
-	return &tutorialShell{t: t, in: in, lines: lines}
-}
-
-// run returns the output of commands. Like a reader, it waits for the brokers that they start.
-func (s *tutorialShell) run(commands string) (output string) {
-	s.t.Helper()
-	commands = strings.ReplaceAll(commands, "http://127.0.0.1:8092", s.console)
-	if _, err := fmt.Fprint(s.in, commands, "\x00"); err != nil {
-		s.t.Fatal(err)
-	}
-	timeout := time.After(WaitLimit)
-	for awaited := 1 + strings.Count(commands, "weir broker "); awaited > 0; {
-		select {
-		case line, ok := <-s.lines:
-			if !ok {
-				s.t.Fatalf("%sfailed after printing\n%s", commands, output)
-			}
-			if line == "done" || strings.HasPrefix(line, "ready: ") {
-				awaited--
-			}
-			if s.console == "" {
-				s.console = regexp.MustCompile(`http://[0-9.:]+`).FindString(line)
-			}
-			output += line + "\n"
-		case <-timeout:
-			s.t.Fatalf("%shas not finished after %v, and printed\n%s", commands, WaitLimit, output)
-		}
-	}
-	return output
 }

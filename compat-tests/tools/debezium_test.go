@@ -1,0 +1,105 @@
+package tools
+
+import (
+	"fmt"
+	"net"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+
+	compat "weir-compat"
+	"weir-compat/internal/manual"
+)
+
+// Debezium reads a table of PostgreSQL into Weir, with the commands of the recipe.
+func TestDebeziumRecipe(t *testing.T) {
+	root, err := compat.Root()
+	if err != nil {
+		t.Fatal(err)
+	}
+	binary, err := compat.Binary()
+	if err != nil {
+		t.Fatal(err)
+	}
+	script, err := compat.KafkaScript()
+	if err != nil {
+		t.Fatal(err)
+	}
+	brokerPort := freePort(t)
+	text := strings.NewReplacer(
+		`"5432"`, `"`+startPostgres(t)+`"`,
+		"127.0.0.1:8083", compat.FreeAddress(t),
+		"connect-distributed.sh", `"$KAFKA_SCRIPT" connect`,
+	).Replace(manual.Section(t, manual.Read(t, root, "recipes.md"), "Run Kafka Connect or Debezium"))
+	shell, steps := manual.StartAtDefaults(t, binary, brokerPort, text, "KAFKA_SCRIPT="+script)
+	mustRun(t, exec.Command(script, "jars", "4.4.0"))
+	mustRun(t, exec.Command("mvn", "-q", "-B", "-f", "testdata/debezium/pom.xml", "dependency:copy-dependencies",
+		"-DincludeScope=runtime", "-DoutputDirectory="+filepath.Join(shell.Dir, "plugins", "debezium")))
+	t.Cleanup(func() {
+		if log, err := os.ReadFile(filepath.Join(shell.Dir, "connect.log")); t.Failed() {
+			t.Logf("Kafka Connect printed (error: %v):\n%s", err, log)
+		}
+	})
+	shell.Run(manual.InBackground(t, "weir broker", brokerPort))
+	shell.Follow(steps...)
+}
+
+func freePort(t *testing.T) string {
+	_, port, err := net.SplitHostPort(compat.FreeAddress(t))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return port
+}
+
+func mustRun(t *testing.T, cmd *exec.Cmd) {
+	t.Helper()
+	if out, err := cmd.CombinedOutput(); err != nil {
+		t.Fatalf("%s: %v\n%s", cmd, err, out)
+	}
+}
+
+// startPostgres starts a server with the recipe's database, and returns its port.
+func startPostgres(t *testing.T) string {
+	found, _ := filepath.Glob("/usr/lib/postgresql/*/bin/initdb") // the pattern is valid
+	if initdb, err := exec.LookPath("initdb"); err == nil {
+		found = append(found, initdb)
+	}
+	if len(found) == 0 {
+		t.Skip("needs PostgreSQL's server, which .ci/soak installs")
+	}
+	// PostgreSQL does not run as root, and other users cannot enter the test's directory.
+	dir, err := os.MkdirTemp("", "postgres")
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() {
+		if err := os.RemoveAll(dir); err != nil {
+			t.Error(err)
+		}
+	})
+	var user *syscall.Credential
+	if os.Getuid() == 0 {
+		user = &syscall.Credential{Uid: 65534, Gid: 65534}
+		if err := os.Chown(dir, int(user.Uid), int(user.Gid)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	run := func(program string, args ...string) {
+		cmd := exec.Command(filepath.Join(filepath.Dir(found[0]), program), args...)
+		cmd.Dir, cmd.SysProcAttr = dir, &syscall.SysProcAttr{Credential: user}
+		mustRun(t, cmd)
+	}
+	port := freePort(t)
+	run("initdb", "--no-sync", "--auth=trust", "--username=postgres", "data")
+	run("pg_ctl", "start", "--wait", "--pgdata=data", "--log=log",
+		fmt.Sprintf("--options=-h 127.0.0.1 -p %s -k '' -c wal_level=logical -c fsync=off", port))
+	t.Cleanup(func() { run("pg_ctl", "stop", "--pgdata=data", "--mode=immediate") })
+	run("psql", "--host=127.0.0.1", "--port="+port, "--username=postgres", "--set=ON_ERROR_STOP=1",
+		"--command=create database shop", `--command=\connect shop`,
+		"--command=create table orders (id int primary key, item text)", "--command=insert into orders values (1, 'tea')")
+	return port
+}
