@@ -137,7 +137,7 @@ func formatPage(all []outcome, head outcome, first []measured) (string, error) {
 		notAhead = "* None.\n"
 	}
 	fmt.Fprintf(&page, pageTail, notAhead, origins)
-	return page.String(), nil
+	return page.String() + pageOthers, nil
 }
 
 func (o outcome) origin() string {
