@@ -21,4 +21,9 @@
 //     has, the run stops before its first write.
 //
 // kgo's producer keeps neither 2 nor 4, so this package sends the transactional requests itself.
+//
+// For one partition, the progress is limited to 64 groups with 4,000 bytes each, and to 1,000,000 ranges of
+// offsets. Runs with a filter may use half. Consecutive records need almost no space. At random positions,
+// that half holds at least 300,000 returned records if filters select 1 in 2, 70,000 for 1 in 100, and
+// 40,000 for 1 in 10,000.
 package redrive

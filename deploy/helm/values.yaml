@@ -1,5 +1,7 @@
 # The number of brokers. Raising it does not restart any pod. Before you lower it, remove the
 # brokers with the highest ordinals: see docs/kubernetes.md.
+# With two brokers, set offsets.topic.replication.factor, transaction.state.log.replication.factor and
+# share.coordinator.state.topic.replication.factor to 2 in config, for groups and transactions.
 replicaCount: 1
 
 image:
@@ -131,5 +133,6 @@ headlessServiceName: "" # default: the name of the StatefulSet with -headless
 instanceLabel: true # whether selectors include the release name
 
 # If this is not 0, the first seedCount pods bootstrap the cluster, and the others find it through
-# them. This allows kubectl scale, but not below seedCount. At least 3.
+# them. This allows kubectl scale, but not below seedCount. At least 3. An empty pod 0 asks only these
+# pods whether a cluster exists.
 seedCount: 0
