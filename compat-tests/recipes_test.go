@@ -26,20 +26,48 @@ func (r recipe) startBroker(flags, commands string) {
 // recipes has a function for each section. Those without one need more than a broker.
 var recipes = map[string]func(recipe){
 	"Read Avro records": func(r recipe) {
-		registry := "http://" + FreeAddress(r.t)
-		r.startBroker(" --set schema.registry.listeners="+registry, `
+		r.startBroker(" --with-registry", `
 echo '{"type": "record", "name": "Payment", "fields": [{"name": "id", "type": "string"},
   {"name": "amount", "type": {"type": "bytes", "logicalType": "decimal", "precision": 9, "scale": 2}}]}' > payment.avsc
 weir schemas register payments-value payment.avsc
 echo '{"id": "p-17", "amount": 12.5}' | weir produce payments --readable`)
-		for _, step := range r.steps {
-			step.Commands = strings.ReplaceAll(step.Commands, "http://localhost:8081", registry)
-			r.Follow(step)
-		}
+		r.Follow(r.steps[0])
+		// The command finds a separate registry only through its flag.
+		other := FreeAddress(r.t)
+		r.StopBrokers()
+		r.startBroker("", "weir registry -b $WEIR_BOOTSTRAP_SERVERS --set listeners=http://"+other+" &> registry.log &\n"+
+			"curl -fs --retry 60 --retry-delay 1 --retry-all-errors http://"+other+"/subjects")
+		r.steps[1].Commands = strings.ReplaceAll(r.steps[1].Commands, "localhost:8081", other)
+		r.Follow(r.steps[1:]...)
 	},
 	"Send a tombstone": func(r recipe) {
 		r.startBroker("", "weir topics create customers --set cleanup.policy=compact\necho Paris | weir produce customers --key anna")
 		r.Follow(r.steps...)
+	},
+	"Send large records": func(r recipe) {
+		r.startBroker("", "weir topics create images")
+		r.Follow(r.steps...)
+	},
+	"Create topics at startup": func(r recipe) {
+		r.startBroker("", "")
+		r.Follow(r.steps...)
+		r.Run(r.steps[0].Commands)
+	},
+	"Limit a topic's disk space": func(r recipe) {
+		r.startBroker("", "weir topics create orders")
+		r.Follow(r.steps...)
+	},
+	"Copy or move a broker's data": func(r recipe) {
+		r.startBroker("", "echo tea | weir produce orders")
+		r.Follow(r.steps...)
+		r.Follow(manual.Step{Commands: "weir consume orders", Output: "tea"})
+	},
+	"Connect from another machine": func(r recipe) {
+		// Tests listen only on loopback.
+		addresses := strings.NewReplacer("0.0.0.0:9092", "127.0.0.1:"+r.port, "192.168.1.20:9092", "localhost:"+r.port)
+		for _, step := range r.steps {
+			r.Run(addresses.Replace(step.Commands))
+		}
 	},
 	"Wipe a development broker": func(r recipe) {
 		r.startBroker("", "seq 2 | weir produce orders")
@@ -48,8 +76,14 @@ echo '{"id": "p-17", "amount": 12.5}' | weir produce payments --readable`)
 		if got := r.Run("weir topics"); !strings.Contains(got, ": 0 topics") {
 			r.t.Errorf("after its directory was removed, the broker has\n%s", got)
 		}
-		r.Run("seq 2 | weir produce orders")
-		r.Follow(r.steps[last])
+		r.Run(`seq 2 | weir produce orders
+echo '"string"' > order.avsc
+weir schemas register orders-value order.avsc
+weir groups reset billing orders --to start --yes`)
+		r.Follow(r.steps[last], manual.Step{Commands: "weir schemas", Output: "0 subjects"})
+		if got := r.Run("weir groups"); strings.Contains(got, "billing") {
+			r.t.Errorf("after the reset, the broker has\n%s", got)
+		}
 	},
 	"Avoid the 45-second wait after a hot reload": func(r recipe) {
 		r.Follow(r.steps[0])

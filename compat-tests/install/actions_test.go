@@ -25,19 +25,21 @@ func TestActionsRecipe(t *testing.T) {
 	}
 	text := manual.Section(t, manual.Read(t, root, "recipes.md"), "Run Weir in GitHub Actions")
 	broker, console := compat.FreeAddress(t), compat.FreeAddress(t)
+	text = strings.NewReplacer("127.0.0.1:8092", console,
+		"--with-registry", "--with-registry --set schema.registry.listeners=http://127.0.0.1:0").Replace(text)
 	var workflow struct {
 		Jobs map[string]struct {
 			Steps []struct{ Name, Run string }
 		}
 	}
-	if err := yaml.Unmarshal([]byte(strings.ReplaceAll(manual.Blocks(text, "yaml")[0], "127.0.0.1:8092", console)), &workflow); err != nil {
+	if err := yaml.Unmarshal([]byte(manual.Blocks(text, "yaml")[0]), &workflow); err != nil {
 		t.Fatal(err)
 	}
 	workspace, temp := t.TempDir(), t.TempDir()
 	pathFile, pidFile := filepath.Join(temp, "path"), filepath.Join(temp, "pids")
 	env := slices.Concat(compat.InsteadOfReadme(compat.Publish(t, root)), []string{
 		"RUNNER_TEMP=" + temp, "GITHUB_PATH=" + pathFile, "no_proxy=127.0.0.1", "WEIR_BOOTSTRAP_SERVERS=" + broker,
-		"WEIR_LISTENERS=PLAINTEXT://" + broker, "WEIR_HTTP_LISTENERS=" + console, "WEIR_SCHEMA_REGISTRY_LISTENERS=http://127.0.0.1:0",
+		"WEIR_LISTENERS=PLAINTEXT://" + broker, "WEIR_HTTP_LISTENERS=" + console,
 	})
 	t.Cleanup(func() { killJobs(t, pidFile) })
 	outputs := map[string]string{}
@@ -49,8 +51,8 @@ func TestActionsRecipe(t *testing.T) {
 	if want := manual.Blocks(text, "text")[0]; !strings.Contains(outputs["Test"], want) {
 		t.Errorf("the step Test printed %q, want %q", outputs["Test"], want)
 	}
-	if got := outputs["Show the broker's log"]; !strings.Contains(got, "ready: ") {
-		t.Errorf("the last step printed %q, want the broker's log", got)
+	if got := outputs["Show the broker's log"]; !strings.Contains(got, "the schema registry is listening") {
+		t.Errorf("the last step printed %q, want the log of a broker with a registry", got)
 	}
 }
 

@@ -1,7 +1,8 @@
 package tools
 
 import (
-	"fmt"
+	"cmp"
+	"errors"
 	"net"
 	"os"
 	"os/exec"
@@ -9,6 +10,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	compat "weir-compat"
 	"weir-compat/internal/manual"
@@ -28,9 +30,12 @@ func TestDebeziumRecipe(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	brokerPort := freePort(t)
+	brokerPort, databasePort := freePort(t), freePort(t)
+	execute := startPostgres(t, databasePort)
+	execute("postgres", "create database shop")
+	execute("shop", "create table orders (id int primary key, item text); insert into orders values (1, 'tea')")
 	text := strings.NewReplacer(
-		`"5432"`, `"`+startPostgres(t)+`"`,
+		`"5432"`, `"`+databasePort+`"`,
 		"127.0.0.1:8083", compat.FreeAddress(t),
 		"connect-distributed.sh", `"$KAFKA_SCRIPT" connect`,
 	).Replace(manual.Section(t, manual.Read(t, root, "recipes.md"), "Run Kafka Connect or Debezium"))
@@ -45,6 +50,11 @@ func TestDebeziumRecipe(t *testing.T) {
 	})
 	shell.Run(manual.InBackground(t, "weir broker", brokerPort))
 	shell.Follow(steps...)
+	execute("shop", "update orders set item = 'coffee'")
+	shell.Follow(manual.Step{
+		Commands: "weir consume shop.public.orders --offset 1 --follow --count 1",
+		Output:   `"after":{"id":1,"item":"coffee"}..."op":"u"`,
+	})
 }
 
 func freePort(t *testing.T) string {
@@ -62,8 +72,8 @@ func mustRun(t *testing.T, cmd *exec.Cmd) {
 	}
 }
 
-// startPostgres starts a server with the recipe's database, and returns its port.
-func startPostgres(t *testing.T) string {
+// startPostgres starts a server that admits every user, and returns a function that executes SQL.
+func startPostgres(t *testing.T, port string) (execute func(database, statements string)) {
 	found, _ := filepath.Glob("/usr/lib/postgresql/*/bin/initdb") // the pattern is valid
 	if initdb, err := exec.LookPath("initdb"); err == nil {
 		found = append(found, initdb)
@@ -88,18 +98,32 @@ func startPostgres(t *testing.T) string {
 			t.Fatal(err)
 		}
 	}
-	run := func(program string, args ...string) {
+	command := func(program string, args ...string) *exec.Cmd {
 		cmd := exec.Command(filepath.Join(filepath.Dir(found[0]), program), args...)
-		cmd.Dir, cmd.SysProcAttr = dir, &syscall.SysProcAttr{Credential: user}
-		mustRun(t, cmd)
+		cmd.Dir, cmd.SysProcAttr = dir, cmp.Or(compat.DieWithParent(), &syscall.SysProcAttr{})
+		cmd.SysProcAttr.Credential = user
+		return cmd
 	}
-	port := freePort(t)
-	run("initdb", "--no-sync", "--auth=trust", "--username=postgres", "data")
-	run("pg_ctl", "start", "--wait", "--pgdata=data", "--log=log",
-		fmt.Sprintf("--options=-h 127.0.0.1 -p %s -k '' -c wal_level=logical -c fsync=off", port))
-	t.Cleanup(func() { run("pg_ctl", "stop", "--pgdata=data", "--mode=immediate") })
-	run("psql", "--host=127.0.0.1", "--port="+port, "--username=postgres", "--set=ON_ERROR_STOP=1",
-		"--command=create database shop", `--command=\connect shop`,
-		"--command=create table orders (id int primary key, item text)", "--command=insert into orders values (1, 'tea')")
-	return port
+	mustRun(t, command("initdb", "--no-sync", "--auth=trust", "--username=postgres", "data"))
+	server := command("postgres", "-D", "data", "-h", "127.0.0.1", "-p", port, "-k", "", "-c", "wal_level=logical", "-c", "fsync=off")
+	server.Stderr = t.Output()
+	if err := server.Start(); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() {
+		if err := errors.Join(server.Process.Signal(syscall.SIGQUIT), server.Wait()); err != nil {
+			t.Errorf("cannot stop PostgreSQL: %v", err)
+		}
+	})
+	address := []string{"--host=127.0.0.1", "--port=" + port, "--username=postgres"}
+	for ctx := compat.WaitContext(t); command("pg_isready", address...).Run() != nil; {
+		select {
+		case <-ctx.Done():
+			t.Fatal("PostgreSQL does not accept connections")
+		case <-time.After(100 * time.Millisecond):
+		}
+	}
+	return func(database, statements string) {
+		mustRun(t, command("psql", append(address, "--dbname="+database, "--command="+statements)...))
+	}
 }

@@ -18,6 +18,7 @@ import (
 const (
 	stepTimeout    = 2 * time.Minute
 	defaultConsole = "http://127.0.0.1:8092"
+	endOfStep      = "[end of step]" // follows the output, which may lack a final newline
 )
 
 // Shell is a bash that ends at the first failed command.
@@ -37,9 +38,10 @@ func StartShell(t *testing.T, binary string, env ...string) *Shell {
 	if err := os.Symlink(binary, filepath.Join(bin, "weir")); err != nil {
 		t.Fatal(err)
 	}
-	// The shell ends when its input is closed, even if the test is killed, and then kills its jobs.
+	// Between commands, the shell ends when its input is closed, even if the test is killed, and then
+	// kills its jobs.
 	cmd := exec.Command("bash", "-eo", "pipefail", "-c", `trap 'kill -9 $(jobs -p) 2>/dev/null || :; wait' EXIT
-while IFS= read -rd '' commands; do eval "$commands" </dev/null 2>&1; echo done; done`)
+while IFS= read -rd '' commands; do eval "$commands" </dev/null 2>&1; echo "$0"; done`, endOfStep)
 	cmd.Dir, cmd.Stderr = t.TempDir(), t.Output()
 	cmd.Env = append(os.Environ(), "PATH="+bin+":"+os.Getenv("PATH"), "WEIR_HTTP_LISTENERS=127.0.0.1:0",
 		"no_proxy=127.0.0.1,localhost")
@@ -92,7 +94,8 @@ func (s *Shell) Run(commands string) (output string) {
 				s.t.Fatalf("%s\nfailed after printing\n%s", commands, output)
 			}
 			isReady := strings.HasPrefix(line, "ready: ")
-			if isReady || line == "done" {
+			line, isEnd := strings.CutSuffix(line, endOfStep)
+			if isReady || isEnd {
 				awaited--
 			}
 			if isReady && s.console == "" {
@@ -106,14 +109,20 @@ func (s *Shell) Run(commands string) (output string) {
 	return output
 }
 
+// StopBrokers shuts down the shell's jobs, which must exit with 0.
+func (s *Shell) StopBrokers() {
+	s.t.Helper()
+	s.Run(`for job in $(jobs -p); do kill $job; wait $job; done`)
+	s.console = ""
+}
+
 // Follow runs steps, and checks their output. If a step's introduction says so, it first stops the
 // brokers, as Ctrl-C would. A step whose output is an error must fail.
 func (s *Shell) Follow(steps ...Step) {
 	s.t.Helper()
 	for _, step := range steps {
 		if strings.Contains(step.Intro, "Ctrl-C") {
-			s.Run(`for job in $(jobs -p); do kill $job; wait $job; done`)
-			s.console = ""
+			s.StopBrokers()
 		}
 		commands := step.Commands
 		if step.fails() {
@@ -164,6 +173,16 @@ func InBackground(t *testing.T, commands, port string) string {
 		if strings.Contains(command, "--with-registry") {
 			command += " --set schema.registry.listeners=http://127.0.0.1:0"
 		}
-		return fmt.Sprintf("%s --port %s 2> '%s' &", command, port, filepath.Join(t.TempDir(), "broker.log"))
+		if !strings.Contains(command, " listeners=") {
+			command += " --port " + port
+		}
+		log := filepath.Join(t.TempDir(), "broker.log")
+		t.Cleanup(func() {
+			if t.Failed() {
+				text, err := os.ReadFile(log)
+				t.Logf("%s logged (error: %v):\n%s", command, err, text)
+			}
+		})
+		return fmt.Sprintf("%s 2> '%s' &", command, log)
 	})
 }
