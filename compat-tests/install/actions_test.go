@@ -39,7 +39,7 @@ func TestActionsRecipe(t *testing.T) {
 	pathFile, pidFile := filepath.Join(temp, "path"), filepath.Join(temp, "pids")
 	env := slices.Concat(compat.InsteadOfReadme(compat.Publish(t, root)), []string{
 		"RUNNER_TEMP=" + temp, "GITHUB_PATH=" + pathFile, "no_proxy=127.0.0.1", "WEIR_BOOTSTRAP_SERVERS=" + broker,
-		"WEIR_LISTENERS=PLAINTEXT://" + broker, "WEIR_HTTP_LISTENERS=" + console,
+		"KAFKA_LISTENERS=PLAINTEXT://" + broker, "WEIR_HTTP_LISTENERS=" + console,
 	})
 	t.Cleanup(func() { killJobs(t, pidFile) })
 	outputs := map[string]string{}
