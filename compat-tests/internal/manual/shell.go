@@ -21,6 +21,12 @@ const (
 	endOfStep      = "[end of step]" // follows the output, which may lack a final newline
 )
 
+// shellScript runs the commands on its input. The shell leads a process group, and kills it when a
+// command fails or descriptor 3 is closed. So nothing outlives the test, even if the test is killed.
+const shellScript = `trap 'kill -9 0' EXIT
+( (read -ru 3 || kill -9 0) &> /dev/null & )
+while IFS= read -rd '' commands; do eval "$commands" < /dev/null 2>&1 3<&-; echo "$0"; done`
+
 // Shell is a bash that ends at the first failed command.
 type Shell struct {
 	Dir string // the working directory, which is empty at first
@@ -38,10 +44,13 @@ func StartShell(t *testing.T, binary string, env ...string) *Shell {
 	if err := os.Symlink(binary, filepath.Join(bin, "weir")); err != nil {
 		t.Fatal(err)
 	}
-	// Between commands, the shell ends when its input is closed, even if the test is killed, and then
-	// kills its jobs.
-	cmd := exec.Command("bash", "-eo", "pipefail", "-c", `trap 'kill -9 $(jobs -p) 2>/dev/null || :; wait' EXIT
-while IFS= read -rd '' commands; do eval "$commands" </dev/null 2>&1; echo "$0"; done`, endOfStep)
+	lifeline, holder, err := os.Pipe()
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer lifeline.Close()
+	cmd := exec.Command("bash", "-eo", "pipefail", "-c", shellScript, endOfStep)
+	cmd.SysProcAttr, cmd.ExtraFiles = &syscall.SysProcAttr{Setpgid: true}, []*os.File{lifeline}
 	cmd.Dir, cmd.Stderr = t.TempDir(), t.Output()
 	cmd.Env = append(os.Environ(), "PATH="+bin+":"+os.Getenv("PATH"), "WEIR_HTTP_LISTENERS=127.0.0.1:0",
 		"no_proxy=127.0.0.1,localhost")
@@ -66,9 +75,10 @@ while IFS= read -rd '' commands; do eval "$commands" </dev/null 2>&1; echo "$0";
 		}
 	}()
 	t.Cleanup(func() {
-		_ = in.Close()
-		_ = cmd.Process.Signal(syscall.SIGTERM) // for a command that hangs; the trap still runs
-		_ = cmd.Wait()                          // Run has reported a failed command
+		_ = holder.Close()
+		for range lines { // until the brokers have exited, because the test then removes their directories
+		}
+		_ = cmd.Wait() // Run has reported a failed command
 	})
 	return &Shell{Dir: cmd.Dir, t: t, in: in, lines: lines}
 }
