@@ -148,6 +148,7 @@ func names(t *testing.T) []string {
 }
 
 func TestDashboards(t *testing.T) {
+	t.Setenv("GOMEMLIMIT", "1GiB") // the brokers report the holders of their memory only under a limit
 	var targets []string
 	c := compat.StartCluster(t, compat.ClusterConfig{Brokers: 3, Each: func(int) []string {
 		targets = append(targets, freeAddress(t))
