@@ -31,7 +31,7 @@ var avroValues = []typedValue{
 	{`{"type":"bytes","logicalType":"decimal","precision":30,"scale":2}`, `12345678901234567890.50`, "12345678901234567890.50", ""},
 	{`{"type":"fixed","name":"D","size":8,"logicalType":"decimal","precision":18,"scale":2}`, `-12.50`, "-12.50", ""},
 	{logical("bytes", "big-decimal"), `1.250`, "0404e206", "1.250"},
-	{logical("string", "uuid"), `"` + someUUID + `"`, someUUID, ""},
+	{logical("string", "uuid"), `"` + someUUID + `"`, strings.ReplaceAll(someUUID, "-", ""), someUUID},
 	{`{"type":"fixed","name":"U","size":16,"logicalType":"uuid"}`, `"` + someUUID + `"`, strings.ReplaceAll(someUUID, "-", ""), someUUID},
 	{`{"type":"fixed","name":"P","size":12,"logicalType":"duration"}`, `"1 months, 2 days, 3 ms"`, "32 days, 0:00:00.003000", "P1M2T00:00:00.003"},
 	{logical("int", "date"), `"1969-12-31"`, "1969-12-31", ""},

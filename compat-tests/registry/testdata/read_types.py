@@ -6,6 +6,7 @@ import base64
 import importlib
 import json
 import sys
+import uuid
 
 from confluent_kafka import Consumer, Producer, TopicPartition
 from confluent_kafka.schema_registry import (
@@ -38,6 +39,8 @@ def message_class() -> type[Message]:
 def describe(value: object) -> str:
     if isinstance(value, Message) and value.DESCRIPTOR.full_name == "confluent.type.Decimal":
         value = protobuf_to_decimal(value)
+    if isinstance(value, uuid.UUID):  # older versions of fastavro return the bytes of a fixed UUID
+        value = value.bytes
     return value.hex() if isinstance(value, bytes) else " ".join(str(value).split())
 
 
