@@ -4,9 +4,11 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
+	"slices"
 	"strings"
 	"testing"
+
+	"weir-compat/internal/manual"
 )
 
 // The tests in docs/library.md pass in a new module, after each of the two ways to add Weir to it.
@@ -47,13 +49,7 @@ func TestReadmeLibrary(t *testing.T) {
 
 // fenced returns the Markdown code blocks in the given language that contain part.
 func fenced(text, language, part string) []string {
-	var blocks []string
-	for _, m := range regexp.MustCompile("(?ms)^```"+language+"\n(.*?)^```$").FindAllStringSubmatch(text, -1) {
-		if strings.Contains(m[1], part) {
-			blocks = append(blocks, m[1])
-		}
-	}
-	return blocks
+	return slices.DeleteFunc(manual.Blocks(text, language), func(block string) bool { return !strings.Contains(block, part) })
 }
 
 // moduleCache returns a temporary module cache with links to the modules of another cache, so that
