@@ -293,9 +293,7 @@ func TestBadBrokers(t *testing.T) {
 		t.Errorf("%+v", got.Brokers)
 	}
 	for _, want := range []string{"address already in use", "broker -1 has an invalid address", "port 70000", "above 65535", "two addresses for one broker id"} {
-		if !strings.Contains(l.String(), want) {
-			t.Errorf("no log line contains %q:\n%s", want, l)
-		}
+		l.await(t, want)
 	}
 }
 

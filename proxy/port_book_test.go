@@ -297,9 +297,9 @@ func TestBrokerThatJoinsIsLeftOut(t *testing.T) {
 		}
 	}
 	check()
-	if !strings.Contains(l.String(), "level=ERROR") || !strings.Contains(l.String(), "set base-port: ") {
-		t.Errorf("the log has no error:\n%s", l)
-	}
+	// If the proxy's own refresh finds the broker first, it logs the error while the client goes on.
+	l.await(t, "level=ERROR")
+	l.await(t, "set base-port: ")
 	clusters := p.cfg.Clusters
 	p.Close()
 	p, err := Start(Config{Clusters: clusters, KnownPorts: known})
