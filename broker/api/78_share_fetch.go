@@ -26,6 +26,8 @@ import (
 //     otherwise, and some clients then look for the partition there.
 //   - After deleted or aborted records, the same response continues with the next records. Kafka
 //     first returns an empty response.
+//   - If the log starts within a batch, the deleted records of that batch are not acquired. Kafka
+//     can deliver them.
 //   - Records that were acquired together can be redelivered in smaller groups than in Kafka, if
 //     they exceed the record limit or are close to the delivery limit.
 //   - If a memory limit leaves no capacity for its wait, a request ends early, as a Fetch does.
