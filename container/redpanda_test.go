@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"weir/config"
+	"weir/internal/testenv"
 )
 
 // The broker listens where Redpanda's configuration file says, and clients are sent to the
@@ -59,7 +60,7 @@ redpanda:
 // describeStart returns the configs and the admin port after "VARIABLES start FLAGS", or the error.
 func describeStart(command string) string {
 	variables, flags, _ := strings.Cut(command, "start")
-	environ, err := RedpandaStart(append(strings.Fields(variables), variable), strings.Fields(flags), io.Discard)
+	environ, err := RedpandaStart(append(strings.Fields(variables), variable), testenv.Fields(flags), io.Discard)
 	if err != nil {
 		return err.Error()
 	}

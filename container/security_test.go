@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"weir/config"
+	"weir/internal/testenv"
 )
 
 // describeSecurity returns the error of a container's start, or else the configs of its HTTP services that
@@ -91,7 +92,7 @@ func TestRedpandaFlagsWithSecurity(t *testing.T) {
 		"--kafka-addr a://:9092|sasl":             "method=sasl",
 		"--schema-registry-addr :8081|http_basic": "schema_registry_api.authentication_method",
 	} {
-		environ, err := RedpandaStart([]string{variable}, strings.Fields(flags), io.Discard)
+		environ, err := RedpandaStart([]string{variable}, testenv.Fields(flags), io.Discard)
 		if err != nil {
 			checkSecurity(t, flags, "error: "+err.Error(), want)
 			continue

@@ -5,6 +5,8 @@ package main
 import (
 	"strings"
 	"testing"
+
+	"weir/internal/testenv"
 )
 
 // Given only the broker's address, commands use that broker's registry.
@@ -15,7 +17,7 @@ func TestCommandsFindTheRegistry(t *testing.T) {
 	want := func(line, in, want string) {
 		t.Helper()
 		var out, errs strings.Builder
-		code := run(append(strings.Fields(line), "-b", server), process{in: strings.NewReader(in), out: &out, err: &errs})
+		code := run(append(testenv.Fields(line), "-b", server), process{in: strings.NewReader(in), out: &out, err: &errs})
 		if code != 0 || !strings.Contains(out.String()+errs.String(), want) {
 			t.Errorf("%s: exit code %d, want 0 and %q:\n%s%s", line, code, want, &out, &errs)
 		}

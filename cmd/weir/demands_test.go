@@ -13,6 +13,7 @@ import (
 	"weir/cmd/weir/internal/services"
 
 	"weir/broker/brokertest"
+	"weir/internal/testenv"
 	"weir/security/securitytest"
 )
 
@@ -164,7 +165,7 @@ func checkEmbedded(t *testing.T, service, configs, want string, broker ...string
 	t.Helper()
 	prefix := map[string]string{"registry": registryPrefix, "rest": restPrefix}[service]
 	all := append([]string{prefix + "listeners=127.0.0.1:0"}, broker...)
-	for _, pair := range strings.Fields(configs) {
+	for _, pair := range testenv.Fields(configs) {
 		all = append(all, prefix+pair)
 	}
 	var log strings.Builder
@@ -242,7 +243,7 @@ func TestDemandsThatAreMet(t *testing.T) {
 		"listeners=https://127.0.0.1:0" + certificates:                    true,
 		"listeners=https://127.0.0.1:0,http://127.0.0.1:0" + certificates: false,
 	} {
-		f := services.RESTOptions{Sets: append(strings.Fields(configs), loginHandler), Server: "127.0.0.1:1", Listen: "127.0.0.1:0",
+		f := services.RESTOptions{Sets: append(testenv.Fields(configs), loginHandler), Server: "127.0.0.1:1", Listen: "127.0.0.1:0",
 			Environ: []string{"KAFKAREST_OPTS=" + login}}
 		if _, err := f.Resolve(slog.New(slog.DiscardHandler), func(string) bool { return false }); (err == nil) != starts {
 			t.Errorf("%s: %v", configs, err)
