@@ -13,6 +13,7 @@ import (
 // to bin/ran, and runs bin/NAME if that exists.
 func enterGate(t *testing.T) {
 	t.Helper()
+	t.Setenv("WEIR_SEED", "") // with the soak's random seed, --resume skips nothing
 	files := map[string]string{
 		".gitignore":    "/bin/\n",
 		".ci/install":   `provide() { echo "$@" >bin/provided; }`,
