@@ -29,7 +29,7 @@ In these rows, at least one of Kafka's runs was as good as one of Weir's:
 %s
 Weir's median is worse with backlogs, and slightly worse for producing 1 KiB records with or without tiered storage.
 
-Each entry of a segment has a length prefix that clients must not receive,
+Backlogs are slower because each entry of a segment has a length prefix that clients must not receive,
 so Weir cannot send many batches with one sendfile, as Kafka does. It copies old batches below 20 KiB through a buffer,
 and the kernel uses four fifths of that CPU time. From a cold cache, the copies add to the time of the disk reads.
 Large batches are not copied: with 88 KB, Weir needs less CPU time than Kafka.

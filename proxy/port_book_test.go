@@ -297,7 +297,7 @@ func TestBrokerThatJoinsIsLeftOut(t *testing.T) {
 		}
 	}
 	check()
-	// If the proxy's own refresh finds the broker first, it logs the error while the client goes on.
+	// If the proxy's own refresh finds the broker first, the error can be logged after the response.
 	l.await(t, "level=ERROR")
 	l.await(t, "set base-port: ")
 	clusters := p.cfg.Clusters
