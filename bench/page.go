@@ -29,10 +29,10 @@ In these rows, at least one of Kafka's runs was as good as one of Weir's:
 %s
 Weir's median is worse with backlogs, and slightly worse for producing 1 KiB records with or without tiered storage.
 
-Backlogs are slower because each entry of a segment has a length prefix that clients must not receive,
-so Weir cannot send many batches with one sendfile, as Kafka does. It copies old batches below 20 KiB through a buffer,
-and the kernel uses four fifths of that CPU time. From a cold cache, the copies add to the time of the disk reads.
-Large batches are not copied: with 88 KB, Weir needs less CPU time than Kafka.
+Backlogs are slower because each entry of a segment has a length prefix that clients must not receive, so Weir cannot
+send many batches with one sendfile, as Kafka does. It copies old batches below 20 KiB through a buffer, and the kernel
+uses four fifths of that CPU time. From a cold cache, the copies add to the time of the disk reads. Large batches are
+not copied: with 88 KB, Weir needs less CPU time than Kafka.
 [Rewriting segments](decisions/0009-cleaned-files.md) with fewer prefixes costs more than a few replays save.
 
 Other consumers, and producers of 100 B records, are bound by the client's CPU time. Nodes 20 ms apart share the CPUs
@@ -40,7 +40,8 @@ with the producers and the emulated link.
 
 **Produce throughput depends on the disk.** The disk of the produce runs writes 210 to 420 MB/s (dd with fsync).
 With a disk that writes 1.4 to 1.6 GB/s, Weir reached 1.3 times Kafka's throughput with 1 KiB records, and 1.2 times with
-tiered storage (commit ac8ec45). ` + "`bench/results/profiles.json`" + ` has profiles of earlier commits on a slow disk.
+tiered storage (commit ac8ec45). On the slow disk, that commit produces 1 KiB records no faster than the current one.
+` + "`bench/results/profiles.json`" + ` has profiles of earlier commits on a slow disk.
 
 * Weir's segments have at most 64 MiB, and it syncs each full one in the background. Kafka's have 1 GiB by default, so its
   records stay in the page cache in runs of this size. Appends wait for the file system's journal, which shares the disk
