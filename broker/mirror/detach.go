@@ -57,7 +57,7 @@ func (c *copier) detach(
 		return err
 	}
 	open := map[string]bool{} // topics that are not complete
-	gone := goneTopics(ctx, c.source, names, ends)
+	gone := GoneTopics(ctx, c.source, names, ends)
 	sums := map[string]int64{}
 	for i, p := range names {
 		end, known := here[p]

@@ -46,9 +46,9 @@ func isOther(a, b protocol.UUID) bool {
 	return a != b && a != protocol.UUID{} && b != protocol.UUID{}
 }
 
-// goneTopics returns the topics that the source no longer has, by the result of checkIdentity.
+// GoneTopics returns the topics that the source no longer has, by the result of checkIdentity.
 // Detaching is final, and that result may be from one stale broker, so all brokers must confirm it.
-func goneTopics(
+func GoneTopics(
 	ctx context.Context, client *source.Client, names []source.TopicPartition,
 	ends []partition.OffsetResult,
 ) map[string]bool {

@@ -83,6 +83,9 @@ func (c *Client) NewFetcher(broker int32) *Fetcher {
 	return &Fetcher{c: c, broker: broker, q: kmsg.NewFetchRequest()}
 }
 
+// SessionID returns the id of the fetch session, or 0 if there is none.
+func (f *Fetcher) SessionID() int32 { return f.session.id }
+
 // Close closes the connection. The Fetcher can be used again.
 func (f *Fetcher) Close() {
 	if f.conn != nil {

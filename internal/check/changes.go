@@ -189,6 +189,7 @@ func (c *changes) selectPackages(all []goPackage) {
 		if changedDirs[dir] = true; dir == "." {
 			c.outside++
 		}
+		changedDirs[dir+"/internal/tests"] = true // has the package's tests that start a broker
 	}
 	slices.Sort(c.languages)
 

@@ -106,6 +106,11 @@ func TestChangedPackages(t *testing.T) {
 		"python":          {func(t *testing.T) { write(t, "testing/python/x.py", "") }, "[] [python] 0"},
 		"go.mod": {func(t *testing.T) { write(t, "compat-tests/go.mod", "module compat // x\n") },
 			"[compat-tests compat-tests/tools] [] 0"},
+		"tests in their own directory": {func(t *testing.T) {
+			write(t, "a/internal/tests/a_test.go", "package tests\n")
+			commit(t)
+			write(t, "a/a.go", "package a // x\n")
+		}, "[a a/internal/tests] [] 1"},
 		"a branch behind main": {func(t *testing.T) {
 			git(t, "branch", "topic")
 			write(t, "a/a.go", "package a // x\n")

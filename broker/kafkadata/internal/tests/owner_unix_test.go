@@ -1,6 +1,6 @@
 //go:build unix
 
-package kafkadata_test
+package tests_test
 
 import (
 	"errors"

@@ -1,4 +1,4 @@
-package kafkadata_test
+package tests_test
 
 import (
 	"bytes"

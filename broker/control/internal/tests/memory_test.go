@@ -1,4 +1,4 @@
-package control_test
+package tests_test
 
 import (
 	"net/http"

@@ -1,4 +1,4 @@
-package mirror_test
+package tests_test
 
 import (
 	"context"

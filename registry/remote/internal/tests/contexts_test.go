@@ -1,4 +1,4 @@
-package remote_test
+package tests_test
 
 import (
 	"encoding/json"

@@ -1,4 +1,4 @@
-package encrypt_test
+package file
 
 import (
 	"log/slog"
@@ -6,11 +6,9 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-
-	"weir/proxy/file"
 )
 
-// These mistakes fail the check, but the proxy starts with a warning. No request is sent.
+// These mistakes in an encrypt filter fail the check, but the proxy starts with a warning. No request is sent.
 func TestCheckedMistakes(t *testing.T) {
 	t.Setenv("AZURE_CLIENT_CERTIFICATE_PATH", "client.pem")
 	const azure = "azure: {key: 'http://127.0.0.1:1/keys/k', authority: 'http://127.0.0.1:1', tenant: t, client-id: c"
@@ -25,11 +23,11 @@ func TestCheckedMistakes(t *testing.T) {
 		if err := os.WriteFile(name, []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		if err := file.Check(name); err == nil || !strings.Contains(err.Error(), want) {
+		if err := Check(name); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: the check returns %v, want %q", source, err, want)
 		}
 		var log strings.Builder
-		f, err := file.ReadLogged(name, slog.New(slog.NewTextHandler(&log, nil)))
+		f, err := ReadLogged(name, slog.New(slog.NewTextHandler(&log, nil)))
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -1,4 +1,4 @@
-package source_test
+package tests_test
 
 import (
 	"context"
@@ -272,8 +272,8 @@ func TestFetch(t *testing.T) {
 		}
 		// One partition less: the source must not return it any more.
 		q.Wants = q.Wants[1:]
-		if (SessionOf(f) != 0) != mode.session {
-			t.Errorf("%v: session %d", mode, SessionOf(f))
+		if (f.SessionID() != 0) != mode.session {
+			t.Errorf("%v: session %d", mode, f.SessionID())
 		}
 		produce(t, client, "a", 0, 5)
 		produce(t, client, "a", 2, 5)

@@ -1,0 +1,3 @@
+// Package tests has the tests of package kafkadata that start a broker. Beside its internal tests, they
+// would make Go compile the broker again.
+package tests

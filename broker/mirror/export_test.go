@@ -1,3 +1,0 @@
-package mirror
-
-var GoneTopics = goneTopics
