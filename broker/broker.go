@@ -20,9 +20,11 @@ import (
 // broker, and describes the last run while the broker is stopped. Its methods may be called by any
 // goroutine.
 type Broker struct {
+	// No field or method of an exported type leads to node.Node, not even a private one: each importer
+	// would compile the node's generic types again. internal/lint checks this.
 	slot
-	cluster    *Cluster               // nil for a single broker
-	supervisor *supervisor.Supervisor // has the broker only with control.enable
+	cluster    *Cluster    // nil for a single broker
+	supervisor supervision // has the broker only with control.enable
 	ports      pinnedPorts
 	tap        trace.Tap
 	stale      stale.Tracker // unused in a Cluster
@@ -60,7 +62,7 @@ func (b *Broker) start(ctx context.Context, cfg Config) error { return b.startAf
 
 // startAfter is start after a run that has left its cluster, unless departure is nil.
 func (b *Broker) startAfter(ctx context.Context, cfg Config, departure *lineage.Departure) error {
-	c := cfg.forNode()
+	c := nodeConfig(cfg)
 	c.Departure = departure
 	c.Tap, c.Stale = &b.tap, &b.stale
 	if b.cluster != nil {
@@ -70,7 +72,7 @@ func (b *Broker) startAfter(ctx context.Context, cfg Config, departure *lineage.
 		c.Stale.Enable()
 	}
 	if c.Settings.Bool("control.enable") {
-		c.Faults, c.Listen = b.supervisor.Faults, b.ports.listen(c.Listen)
+		c.Faults, c.Listen = b.supervisor.Faults(), b.ports.listen(c.Listen)
 	}
 	n, err := node.Start(ctx, c)
 	if errors.As(err, &departure) {
@@ -89,14 +91,14 @@ func (b *Broker) startAfter(ctx context.Context, cfg Config, departure *lineage.
 	if b.isSupervised() {
 		b.supervisor.Attach(supervised{b, cfg})
 	}
-	go b.closeAfterFault(n, cfg)
+	go closeAfterFault(b, n, cfg)
 	return nil
 }
 
-func (b *Broker) closeAfterFault(n *node.Node, cfg Config) {
+func closeAfterFault(b *Broker, n *node.Node, cfg Config) {
 	fault := n.AwaitFault()
 	if departure, ok := errors.AsType[*lineage.Departure](fault); ok {
-		fault = b.rejoin(n, cfg, departure)
+		fault = rejoin(b, n, cfg, departure)
 	}
 	if fault == nil {
 		return
@@ -108,7 +110,7 @@ func (b *Broker) closeAfterFault(n *node.Node, cfg Config) {
 }
 
 // rejoin replaces a run that has left its cluster. The process stays, because a container may have no restart policy.
-func (b *Broker) rejoin(n *node.Node, cfg Config, departure *lineage.Departure) error {
+func rejoin(b *Broker, n *node.Node, cfg Config, departure *lineage.Departure) error {
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
 	done := make(chan struct{})
@@ -142,7 +144,7 @@ func (b *Broker) Close() error { return b.close(nil, nil) }
 
 // close ends Wait, with the fault of failed unless that is nil. A restart may have replaced that node
 // already. A single broker ends all the same, but in a Cluster the new run continues.
-func (b *Broker) close(failed *node.Node, fault error) error {
+func (b *Broker) close(failed node.Instance, fault error) error {
 	if b.cluster == nil {
 		b.supervisor.Close()
 	}
@@ -188,10 +190,10 @@ func (b *Broker) Current() *Broker { return b }
 func (b *Broker) Addr() string { return node.Of(b).Addr() }
 
 // NodeID returns node.id.
-func (b *Broker) NodeID() int32 { return node.Of(b).ID() }
+func (b *Broker) NodeID() int32 { return node.InstanceOf(b).ID() }
 
 // ClusterID returns the id of the cluster that the broker belongs to.
-func (b *Broker) ClusterID() string { return node.Of(b).ClusterID() }
+func (b *Broker) ClusterID() string { return node.InstanceOf(b).ClusterID() }
 
 // Ready describes what was started:
 //

@@ -40,7 +40,7 @@ type ClusterConfig struct {
 type Cluster struct {
 	cfg        ClusterConfig
 	handles    []*Broker // by node id, from 1; without a node before the first start
-	supervisor *supervisor.Supervisor
+	supervisor supervision
 	peers      node.Peers
 	stale      stale.Tracker
 	tap        trace.Tap // the requests to all brokers
@@ -172,7 +172,7 @@ func (c *Cluster) seeds() string {
 func (c *Cluster) Wait(ctx context.Context) error {
 	t := time.NewTicker(2 * time.Millisecond)
 	defer t.Stop()
-	running := c.running()
+	running := node.Running(&c.peers)
 	for _, b := range running {
 		for !b.KnowsAll(running) {
 			select {
@@ -185,23 +185,25 @@ func (c *Cluster) Wait(ctx context.Context) error {
 			}
 		}
 	}
-	return node.AwaitApplied(ctx, c.running)
+	return node.AwaitApplied(ctx, func() []*node.Node { return node.Running(&c.peers) })
 }
 
 // AwaitMetadata returns when every live node serves requests from the metadata that the controller has
 // now, or from newer metadata. So after a client has created a topic, it returns when all brokers know it.
 // Stopped and fenced brokers are not live. Unlike Wait, it waits for an election if most voters are
 // running. If ctx ends first, the error names the nodes that lag.
-func (c *Cluster) AwaitMetadata(ctx context.Context) error { return node.AwaitMetadata(ctx, c.running) }
+func (c *Cluster) AwaitMetadata(ctx context.Context) error {
+	return node.AwaitMetadata(ctx, func() []*node.Node { return node.Running(&c.peers) })
+}
 
 // running returns the brokers that have started, by node id.
-func (c *Cluster) running() []*node.Node {
+func (c *Cluster) running() []node.Handle {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	var out []*node.Node
+	var out []node.Handle
 	for _, b := range c.brokers {
 		if b != nil {
-			out = append(out, node.Of(b))
+			out = append(out, b)
 		}
 	}
 	return out
@@ -219,8 +221,8 @@ func (c *Cluster) Broker(id int32) *Broker {
 
 // Control returns the control API of the brokers, or nil without control.enable.
 func (c *Cluster) Control() *control.Control {
-	if s := c.supervisor; len(s.Brokers()) > 0 {
-		return s.Control
+	if api := c.supervisor.Control(); len(api.Brokers()) > 0 {
+		return api
 	}
 	return nil
 }
@@ -260,7 +262,7 @@ func (c *Cluster) markStopped(id int32) (b *Broker) {
 // their partitions.
 func (c *Cluster) Close() error {
 	c.supervisor.Close()
-	for _, n := range c.running() {
+	for _, n := range node.Running(&c.peers) {
 		n.Abandon()
 	}
 	errs := make([]error, len(c.brokers))

@@ -98,7 +98,7 @@ func (c *Config) setDefaults() {
 	}
 }
 
-func (c Config) forNode() node.Config {
+func nodeConfig(c Config) node.Config {
 	c.setDefaults()
 	return node.Config{
 		Settings: c.Settings, Logger: c.Logger, Version: c.Version, LoginFile: c.LoginFile, Spans: c.Spans,

@@ -41,6 +41,6 @@ type Exported struct {
 // Export writes the data of a broker that does not run as Apache Kafka 4.4 stores it. Kafka starts
 // on the directory with the same node id. After an error, nothing is left there.
 func (c Config) Export(ctx context.Context, to Export) (*Exported, error) {
-	out, err := c.forNode().Export(ctx, node.Export(to))
+	out, err := nodeConfig(c).Export(ctx, node.Export(to))
 	return (*Exported)(out), err
 }

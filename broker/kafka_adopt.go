@@ -18,7 +18,7 @@ type KafkaFiles struct {
 // an error while clients still read records from them. The broker must not run. confirm returns
 // false to keep all files.
 func (c Config) RemoveKafkaData(confirm func(KafkaFiles) bool) error {
-	return c.forNode().RemoveKafkaData(func(f node.KafkaFiles) bool { return confirm(KafkaFiles(f)) })
+	return nodeConfig(c).RemoveKafkaData(func(f node.KafkaFiles) bool { return confirm(KafkaFiles(f)) })
 }
 
 // AdoptKafka is like RemoveKafkaData, but logs what stays instead of passing it to confirm.

@@ -29,8 +29,21 @@ func (l *Local) Origin() uint64 { return node.Of(l.broker).Raft().Image().Origin
 // User is a user of another protocol than Kafka's, such as HTTP. The authorizer of the broker
 // decides what the user may do.
 type User struct {
+	authority authority
+}
+
+// authority hides a brokerSession, whose api.Session leads to the node's generic types.
+type authority interface {
+	allows(op acl.Operation, kind acl.Resource, name string) bool
+}
+
+type brokerSession struct {
 	session *api.Session
 	broker  *Broker
+}
+
+func (s brokerSession) allows(op acl.Operation, kind acl.Resource, name string) bool {
+	return node.Of(s.broker).Authorizer().Authorize(s.session, op, kind, name)
 }
 
 // ErrPassword is the error of LogIn for a wrong name or password.
@@ -68,15 +81,15 @@ func (l *Local) CertifiedUser(
 }
 
 func (l *Local) user(listener, principal, host string) *User {
-	return &User{
+	return &User{brokerSession{
 		&api.Session{ListenerName: listener, Principal: principal, RemoteHost: host},
 		l.broker,
-	}
+	}}
 }
 
 // May reports whether the user may do an operation on a resource.
 func (u *User) May(op acl.Operation, kind acl.Resource, name string) bool {
-	return node.Of(u.broker).Authorizer().Authorize(u.session, op, kind, name)
+	return u.authority.allows(op, kind, name)
 }
 
 // interBroker returns the listener that other brokers connect to, or nil if this node is not a

@@ -60,11 +60,11 @@ func (c Config) Recover(ctx context.Context, confirm func(Recovery) error) error
 
 // RecoverWith is Recover with options, for restored backups. The other nodes should run Standby.
 func (c Config) RecoverWith(ctx context.Context, o RecoveryOptions, confirm func(Recovery) error) error {
-	return c.forNode().Recover(ctx, recovery.Options(o), func(s recovery.Summary) error { return confirm(Recovery(s)) })
+	return nodeConfig(c).Recover(ctx, recovery.Options(o), func(s recovery.Summary) error { return confirm(Recovery(s)) })
 }
 
 // Standby lets a stopped node take part in a recovery that another node runs, and returns nil when that is complete.
 // It uses only the options NewCluster, SameAddresses and Nodes, and calls ready when it accepts connections.
 func (c Config) Standby(ctx context.Context, o RecoveryOptions, ready func(address string)) error {
-	return c.forNode().Standby(ctx, recovery.Options(o), ready)
+	return nodeConfig(c).Standby(ctx, recovery.Options(o), ready)
 }

@@ -28,5 +28,5 @@ type ResetOptions struct {
 
 // ResetWith is [Broker.Reset] with options.
 func (b *Broker) ResetWith(ctx context.Context, options ResetOptions) error {
-	return b.supervisor.Reset(ctx, func() error { return node.Of(b).Reset(ctx, options.AllMembers) })
+	return b.supervisor.Reset(ctx, func() error { return node.InstanceOf(b).Reset(ctx, options.AllMembers) })
 }

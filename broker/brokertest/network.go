@@ -29,9 +29,17 @@ const drainTime = time.Minute
 //
 // It also works in real time. docs/library.md has a complete example and the limits.
 type Network struct {
-	process *memnet.Process
+	process networkProcess
 	virtual bool        // created in a bubble
 	crossed atomic.Bool // a caller got errCrossed
+}
+
+// networkProcess hides memnet.Process, whose generic types each importer would compile again.
+type networkProcess interface {
+	Dial(ctx context.Context, network, address string) (net.Conn, error)
+	Listen(network, address string) (net.Listener, error)
+	ListenPacket(network, address string) (net.PacketConn, error)
+	Kill()
 }
 
 // NewNetwork returns a network that is closed when the test ends. Call it inside the bubble that

@@ -87,7 +87,7 @@ func (c *Control) Fence(ctx context.Context, id string) error {
 		return invalid("transactional_id is missing")
 	}
 	return c.retry(ctx, fmt.Sprintf("fencing producer %q", id), func() error {
-		v, err := c.view(ctx)
+		v, err := newView(ctx, c)
 		if err != nil {
 			return err
 		}
@@ -96,13 +96,13 @@ func (c *Control) Fence(ctx context.Context, id string) error {
 		if v.Topic(topic) == nil {
 			return unknown
 		}
-		resp, err := c.askLeader(ctx, v, topic, partition, &kmsg.DescribeTransactionsRequest{TransactionalIDs: []string{id}}, 0)
+		resp, err := v.askLeader(ctx, topic, partition, &kmsg.DescribeTransactionsRequest{TransactionalIDs: []string{id}}, 0)
 		if errors.Is(err, protocol.TransactionalIDNotFound) {
 			return unknown
 		} else if err != nil {
 			return err
 		}
-		_, err = c.askLeader(ctx, v, topic, partition, &kmsg.InitProducerIDRequest{
+		_, err = v.askLeader(ctx, topic, partition, &kmsg.InitProducerIDRequest{
 			TransactionalID: &id, ProducerID: -1, ProducerEpoch: -1,
 			TransactionTimeoutMillis: resp.(*kmsg.DescribeTransactionsResponse).TransactionStates[0].TimeoutMillis,
 		}, 4)

@@ -43,7 +43,7 @@ func (c *Control) openCodec(ctx context.Context, o CodecOptions) (Codec, error) 
 		return nil, invalid("this program has no codec for records with schemas: use the encoded bytes")
 	}
 	err := c.retry(ctx, "waiting for a broker", func() error {
-		v, err := c.view(ctx)
+		v, err := newView(ctx, c)
 		if err == nil {
 			r := v.server.SchemaClient
 			o.RegistryURLs, o.RegistryUser, o.RegistryTransport = r.URLs, r.User, r.Transport
@@ -137,7 +137,7 @@ func (c *Control) SchemaWarnings(ctx context.Context, topic string, records []Ne
 	if hasText(schema.ValueHeader, func(r NewRecord) []byte { return r.Value }) {
 		parts = append(parts, "value")
 	}
-	v, err := c.view(ctx)
+	v, err := newView(ctx, c)
 	if err != nil || len(parts) == 0 || len(v.server.SchemaClient.URLs) == 0 ||
 		v.server.SchemaTopic != "" && v.Topic(v.server.SchemaTopic) == nil { // a request would create it
 		return nil

@@ -25,11 +25,17 @@ const DefaultTimeout = 30 * time.Second
 
 // Process has the brokers of this process. Package broker implements it.
 type Process interface {
-	// Brokers returns all brokers, by node id.
-	Brokers() []Broker
+	lifecycle
 	// Use calls f with the handlers of a broker, which does not finish stopping until f returns. f's
 	// context is done when the broker begins to stop. The error is ErrStopped if f was not called.
 	Use(ctx context.Context, id int32, f func(context.Context, *api.Server) error) error
+}
+
+// lifecycle is the part of a Process whose signatures have none of the node's types. No field or method
+// of Control has those types, because its importers would compile the generic ones again.
+type lifecycle interface {
+	// Brokers returns all brokers, by node id.
+	Brokers() []Broker
 	// Stop stops brokers, and returns when the others have taken over.
 	Stop(ctx context.Context, ids []int32, crash bool) error
 	// Start starts brokers, and waits for them unless the cluster still has no majority.
@@ -44,7 +50,7 @@ var errAllStopped = errors.New("all brokers are stopped: start one first")
 // Control is the control API of the brokers in one process. It is safe for concurrent use. Its methods
 // retry temporary errors until their context is done, and then report what they last saw.
 type Control struct {
-	process Process
+	process lifecycle // a Process
 	faults  *fault.Set
 	secret  string
 	codec   atomic.Pointer[func(CodecOptions) Codec]
@@ -148,8 +154,13 @@ func (c *Control) notRunning() (text string) {
 	return text
 }
 
+// use calls Process.Use.
+func use(ctx context.Context, c *Control, id int32, f func(context.Context, *api.Server) error) error {
+	return c.process.(Process).Use(ctx, id, f)
+}
+
 // eachRunning calls f for each running broker, until the first error.
-func (c *Control) eachRunning(ctx context.Context, f func(context.Context, *api.Server) error) error {
+func eachRunning(ctx context.Context, c *Control, f func(context.Context, *api.Server) error) error {
 	called, starting := false, c.restarting.Load() > 0
 	for _, b := range c.process.Brokers() {
 		starting = starting || b.State == Starting
@@ -157,7 +168,7 @@ func (c *Control) eachRunning(ctx context.Context, f func(context.Context, *api.
 			continue
 		}
 		called = true
-		if err := c.process.Use(ctx, b.ID, f); err != nil {
+		if err := use(ctx, c, b.ID, f); err != nil {
 			return err
 		}
 	}
@@ -173,13 +184,14 @@ func (c *Control) eachRunning(ctx context.Context, f func(context.Context, *api.
 // view is the newest metadata, and the broker that has it.
 type view struct {
 	*controller.Image
-	server *api.Server // only for its settings: requests need Process.Use
+	server  *api.Server // only for its settings: requests need Process.Use
+	control *Control
 }
 
-func (c *Control) view(ctx context.Context) (v view, err error) {
-	err = c.eachRunning(ctx, func(_ context.Context, s *api.Server) error {
+func newView(ctx context.Context, c *Control) (v view, err error) {
+	err = eachRunning(ctx, c, func(_ context.Context, s *api.Server) error {
 		if img := s.Image(); v.Image == nil || img.Offset > v.Offset {
-			v = view{img, s}
+			v = view{img, s, c}
 		}
 		return nil
 	})
@@ -202,8 +214,8 @@ func (v view) topic(name string, partition *int32) (*controller.Topic, error) {
 }
 
 // atLeader calls f with the handlers of a partition's leader.
-func (c *Control) atLeader(
-	ctx context.Context, v view, topic string, partition int32, f func(context.Context, *api.Server) error,
+func (v view) atLeader(
+	ctx context.Context, topic string, partition int32, f func(context.Context, *api.Server) error,
 ) error {
 	t, err := v.topic(topic, &partition)
 	if err != nil {
@@ -213,7 +225,7 @@ func (c *Control) atLeader(
 	if p.Leader < 0 {
 		return notYet("%s-%d has no leader; its replicas are on brokers %v", topic, partition, p.Replicas)
 	}
-	if err := c.process.Use(ctx, p.Leader, f); err != nil {
+	if err := use(ctx, v.control, p.Leader, f); err != nil {
 		return fmt.Errorf("%s-%d on broker %d: %w", topic, partition, p.Leader, err)
 	}
 	return nil
@@ -233,10 +245,10 @@ func ask(ctx context.Context, s *api.Server, q kmsg.Request, version int16) (kms
 }
 
 // askLeader is ask at the leader of a partition.
-func (c *Control) askLeader(
-	ctx context.Context, v view, topic string, partition int32, q kmsg.Request, version int16,
+func (v view) askLeader(
+	ctx context.Context, topic string, partition int32, q kmsg.Request, version int16,
 ) (resp kmsg.Response, err error) {
-	err = c.atLeader(ctx, v, topic, partition, func(ctx context.Context, s *api.Server) (err error) {
+	err = v.atLeader(ctx, topic, partition, func(ctx context.Context, s *api.Server) (err error) {
 		resp, err = ask(ctx, s, q, version)
 		return err
 	})
@@ -244,10 +256,10 @@ func (c *Control) askLeader(
 }
 
 // askController is ask at the broker of a view, which forwards the request.
-func (c *Control) askController(
-	ctx context.Context, v view, q kmsg.Request, version int16,
+func (v view) askController(
+	ctx context.Context, q kmsg.Request, version int16,
 ) (resp kmsg.Response, err error) {
-	err = c.process.Use(ctx, v.server.NodeID, func(ctx context.Context, s *api.Server) (err error) {
+	err = use(ctx, v.control, v.server.NodeID, func(ctx context.Context, s *api.Server) (err error) {
 		resp, err = ask(ctx, s, q, version)
 		return err
 	})
@@ -256,12 +268,12 @@ func (c *Control) askController(
 
 // awaitMetadata waits until all running brokers have the metadata that one of them has now.
 func (c *Control) awaitMetadata(ctx context.Context) error {
-	v, err := c.view(ctx)
+	v, err := newView(ctx, c)
 	if err != nil {
 		return err
 	}
 	return c.retry(ctx, "waiting for the metadata to propagate", func() error {
-		return c.eachRunning(ctx, func(_ context.Context, s *api.Server) error {
+		return eachRunning(ctx, c, func(_ context.Context, s *api.Server) error {
 			if s.Image().Offset < v.Offset {
 				return notYet("broker %d is behind", s.NodeID)
 			}

@@ -46,7 +46,7 @@ func TestWaitOutlastsAStop(t *testing.T) {
 		case 3:
 			cancel()
 		}
-		_, err := c.view(ctx)
+		_, err := newView(ctx, c)
 		return err
 	})
 	if want := "timed out waiting (broker 1 is stopped): all brokers"; err == nil || !strings.HasPrefix(err.Error(), want) {
@@ -58,7 +58,7 @@ func TestOperationWaitsForARestart(t *testing.T) {
 	p := &stoppedProcess{}
 	c := New(p, fault.NewSet())
 	p.onStart = func() error {
-		_, err := c.view(t.Context())
+		_, err := newView(t.Context(), c)
 		return err
 	}
 	if err := c.Restart(t.Context(), nil, false); !isTemporary(err) {

@@ -49,7 +49,7 @@ func (c *Control) report(ctx context.Context) (_ findings.Report, gaps []string,
 	var all []Finding
 	var img *controller.Image
 	gaps = []string{}
-	err = c.eachRunning(ctx, func(ctx context.Context, s *api.Server) error {
+	err = eachRunning(ctx, c, func(ctx context.Context, s *api.Server) error {
 		found, status := s.Findings(ctx)
 		facts, more := s.Observer.Facts()
 		all, img = slices.Concat(all, found, facts), s.Image()

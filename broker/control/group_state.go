@@ -100,8 +100,8 @@ func (g *Group) String() string {
 }
 
 // atCoordinator calls f with the handlers of a group's coordinator.
-func (c *Control) atCoordinator(
-	ctx context.Context, v view, name string, f func(context.Context, *api.Server) error,
+func (v view) atCoordinator(
+	ctx context.Context, name string, f func(context.Context, *api.Server) error,
 ) error {
 	if name == "" {
 		return invalid("group is missing")
@@ -110,7 +110,7 @@ func (c *Control) atCoordinator(
 	if v.Topic(topic) == nil {
 		return notFound("group %q does not exist, and there are no other groups", name)
 	}
-	return c.atLeader(ctx, v, topic, partition, f)
+	return v.atLeader(ctx, topic, partition, f)
 }
 
 // listGroups returns the groups that a broker coordinates.
@@ -123,8 +123,8 @@ func listGroups(ctx context.Context, s *api.Server) ([]kmsg.ListGroupsResponseGr
 }
 
 // readGroup returns a group with its members and offsets, but without Partitions.
-func (c *Control) readGroup(ctx context.Context, v view, name string) (g *Group, err error) {
-	err = c.atCoordinator(ctx, v, name, func(ctx context.Context, s *api.Server) error {
+func (v view) readGroup(ctx context.Context, name string) (g *Group, err error) {
+	err = v.atCoordinator(ctx, name, func(ctx context.Context, s *api.Server) error {
 		// OffsetFetch comes first, because it fails if the broker is not the coordinator yet.
 		offsets, err := committedOffsets(ctx, s, name)
 		if err != nil && !errors.Is(err, protocol.GroupIDNotFound) { // the response for a share group
@@ -181,9 +181,9 @@ func shareOffsets(ctx context.Context, s *api.Server, name string) (map[topicPar
 
 // describeGroup returns a group with the Partitions of the topics in a scope. It reads the logs after
 // the offsets, so a group never seems to be further than it is.
-func (c *Control) describeGroup(ctx context.Context, v view, name string, in scope) (*Group, error) {
+func (v view) describeGroup(ctx context.Context, name string, in scope) (*Group, error) {
 	willRebalance := v.server.WillRebalance(name) // first, because the members are from before or after that
-	g, err := c.readGroup(ctx, v, name)
+	g, err := v.readGroup(ctx, name)
 	if err != nil {
 		return nil, err
 	}
@@ -194,7 +194,7 @@ func (c *Control) describeGroup(ctx context.Context, v view, name string, in sco
 			owners[tp] = m.ID
 		}
 	}
-	for _, topic := range c.topicsOf(v, g, in) {
+	for _, topic := range v.topicsOf(g, in) {
 		t := v.Topic(topic)
 		if t == nil {
 			g.missing = append(g.missing, topic)
@@ -207,9 +207,9 @@ func (c *Control) describeGroup(ctx context.Context, v view, name string, in sco
 				p.Committed = &offset
 			}
 			if g.Type == "share" {
-				c.findShareStart(ctx, v, name, &p)
+				v.findShareStart(ctx, name, &p)
 			}
-			if err := c.measure(ctx, v, &p); err != nil {
+			if err := v.measure(ctx, &p); err != nil {
 				return nil, err
 			}
 			g.Partitions = append(g.Partitions, p)
@@ -219,9 +219,9 @@ func (c *Control) describeGroup(ctx context.Context, v view, name string, in sco
 }
 
 // findShareStart sets Committed to the leader's start offset, which is ahead of the stored one.
-func (c *Control) findShareStart(ctx context.Context, v view, group string, p *Position) {
+func (v view) findShareStart(ctx context.Context, group string, p *Position) {
 	// measure reports a missing leader.
-	_ = c.atLeader(ctx, v, p.Topic, p.Partition, func(ctx context.Context, s *api.Server) error {
+	_ = v.atLeader(ctx, p.Topic, p.Partition, func(ctx context.Context, s *api.Server) error {
 		t := v.Topic(p.Topic)
 		id, epoch := partition.ID{Topic: t.ID, Partition: p.Partition}, t.Partitions[p.Partition].LeaderEpoch
 		if start := s.ShareGroups.StartOffset(ctx, group, id, epoch); start >= 0 {
@@ -232,8 +232,8 @@ func (c *Control) findShareStart(ctx context.Context, v view, group string, p *P
 }
 
 // measure compares the committed offset of a position with the log.
-func (c *Control) measure(ctx context.Context, v view, p *Position) error {
-	b, err := c.bounds(ctx, v, p.Topic, p.Partition)
+func (v view) measure(ctx context.Context, p *Position) error {
+	b, err := v.bounds(ctx, p.Topic, p.Partition)
 	if err != nil {
 		return err
 	}
@@ -243,7 +243,7 @@ func (c *Control) measure(ctx context.Context, v view, p *Position) error {
 	}
 	p.End, p.Lag, p.isHeld = b.end, b.end-s.next, b.stable < b.end
 	p.CaughtUp = !p.isHeld
-	return c.scan(ctx, v, &s, batchBytes, func(*record.Record) bool {
+	return v.scan(ctx, &s, batchBytes, func(*record.Record) bool {
 		p.CaughtUp = false
 		return false
 	})

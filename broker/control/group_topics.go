@@ -23,7 +23,7 @@ type scope struct {
 //     after it has disconnected.
 //
 // docs/control.md lists the cases in which a test must name its topics.
-func (c *Control) topicsOf(v view, g *Group, in scope) []string {
+func (v view) topicsOf(g *Group, in scope) []string {
 	if len(in.named) > 0 {
 		return sortedSet(in.named)
 	}
@@ -31,7 +31,7 @@ func (c *Control) topicsOf(v view, g *Group, in scope) []string {
 	for _, m := range g.Members {
 		topics = append(topics, m.topics...)
 	}
-	wanted := c.faults.Subscriptions.Of(g.Name, in.withGone)
+	wanted := v.control.faults.Subscriptions.Of(g.Name, in.withGone)
 	if len(g.Members) == 0 {
 		wanted.Topics = append(wanted.Topics, wanted.Manual...)
 		for tp := range g.offsets {

@@ -57,7 +57,7 @@ func (c *Control) WaitPositionsIn(ctx context.Context, group string, members int
 // connection for each of them.
 func (c *Control) checkFetches(ctx context.Context, g *Group, observer *fault.Observer) error {
 	others := map[fault.Reader]int{}
-	err := c.eachRunning(ctx, func(ctx context.Context, s *api.Server) error {
+	err := eachRunning(ctx, c, func(ctx context.Context, s *api.Server) error {
 		all, err := listGroups(ctx, s)
 		for _, listed := range all {
 			if listed.Group == g.Name || listed.GroupState == "Empty" {
@@ -119,9 +119,9 @@ func (c *Control) waitFor(
 	ctx context.Context, name string, in scope, goal string, members int, check func(*Group, error) error,
 ) (g *Group, err error) {
 	err = c.retry(ctx, fmt.Sprintf("waiting for group %q to %s", name, goal), func() error {
-		v, err := c.view(ctx)
+		v, err := newView(ctx, c)
 		if err == nil {
-			g, err = c.describeGroup(ctx, v, name, in)
+			g, err = v.describeGroup(ctx, name, in)
 		}
 		if statusOf(err) == http.StatusNotFound {
 			err = notYet("%v", err)

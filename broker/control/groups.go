@@ -12,9 +12,9 @@ import (
 // Describe returns the members of a group, and its progress in each partition.
 func (c *Control) Describe(ctx context.Context, name string) (g *Group, err error) {
 	err = c.retry(ctx, fmt.Sprintf("describing group %q", name), func() error {
-		v, err := c.view(ctx)
+		v, err := newView(ctx, c)
 		if err == nil {
-			g, err = c.describeGroup(ctx, v, name, scope{withGone: true})
+			g, err = v.describeGroup(ctx, name, scope{withGone: true})
 		}
 		return err
 	})
@@ -25,13 +25,13 @@ func (c *Control) Describe(ctx context.Context, name string) (g *Group, err erro
 type operation = coordinator.Operation[*group.Machine]
 
 // changeGroup runs the operation that plan makes of the current state of a group.
-func (c *Control) changeGroup(ctx context.Context, name string, plan func(view, *Group) (operation, error)) error {
+func changeGroup(ctx context.Context, c *Control, name string, plan func(view, *Group) (operation, error)) error {
 	return c.retry(ctx, fmt.Sprintf("changing group %q", name), func() error {
-		v, err := c.view(ctx)
+		v, err := newView(ctx, c)
 		if err != nil {
 			return err
 		}
-		g, err := c.readGroup(ctx, v, name)
+		g, err := v.readGroup(ctx, name)
 		if err != nil {
 			return err
 		}
@@ -39,7 +39,7 @@ func (c *Control) changeGroup(ctx context.Context, name string, plan func(view, 
 		if err != nil {
 			return err
 		}
-		return c.atCoordinator(ctx, v, name, func(ctx context.Context, s *api.Server) error {
+		return v.atCoordinator(ctx, name, func(ctx context.Context, s *api.Server) error {
 			return s.ChangeGroup(ctx, name, op)
 		})
 	})
@@ -47,7 +47,7 @@ func (c *Control) changeGroup(ctx context.Context, name string, plan func(view, 
 
 // Rebalance makes the members of a classic group join again, and evicts those of other groups.
 func (c *Control) Rebalance(ctx context.Context, name string) error {
-	return c.changeGroup(ctx, name, func(_ view, g *Group) (operation, error) {
+	return changeGroup(ctx, c, name, func(_ view, g *Group) (operation, error) {
 		if len(g.Members) == 0 {
 			return nil, fmt.Errorf("group %q has no members to rebalance: wait for its positions first", name)
 		}
@@ -59,7 +59,7 @@ func (c *Control) Rebalance(ctx context.Context, name string) error {
 
 // Evict removes the members with a member id, instance id or client id, or all members for "".
 func (c *Control) Evict(ctx context.Context, name, member string) error {
-	return c.changeGroup(ctx, name, func(_ view, g *Group) (operation, error) {
+	return changeGroup(ctx, c, name, func(_ view, g *Group) (operation, error) {
 		var ids []string
 		for _, m := range g.Members {
 			if member == "" || member == m.ID || member == m.InstanceID || member == m.ClientID {
@@ -91,14 +91,14 @@ func (c *Control) Rewind(ctx context.Context, r Rewinding) error {
 	if r.Topic == "" && r.Partition != nil {
 		return invalid("partition requires a topic")
 	}
-	return c.changeGroup(ctx, r.Group, func(v view, g *Group) (operation, error) {
-		partitions, err := r.partitions(v, g)
+	return changeGroup(ctx, c, r.Group, func(v view, g *Group) (operation, error) {
+		partitions, err := v.partitionsToRewind(&r, g)
 		if err != nil {
 			return nil, err
 		}
 		var offsets []group.RestoredOffset
 		for _, tp := range partitions {
-			b, err := c.bounds(ctx, v, tp.topic, tp.partition)
+			b, err := v.bounds(ctx, tp.topic, tp.partition)
 			if err != nil {
 				return nil, err
 			}
@@ -119,7 +119,7 @@ func (c *Control) Rewind(ctx context.Context, r Rewinding) error {
 	})
 }
 
-func (r *Rewinding) partitions(v view, g *Group) (all []topicPartition, err error) {
+func (v view) partitionsToRewind(r *Rewinding, g *Group) (all []topicPartition, err error) {
 	if g.Type == "share" {
 		return nil, fmt.Errorf("%q is a share group: close its consumers, and use kafka-share-groups --reset-offsets", g.Name)
 	}

@@ -68,7 +68,7 @@ func (c *Control) Read(ctx context.Context, q Query) ([]Record, error) {
 	var r reading
 	all := []Record{}
 	err := c.retry(ctx, fmt.Sprintf("reading topic %q", q.Topic), func() error {
-		v, err := c.view(ctx)
+		v, err := newView(ctx, c)
 		if err != nil {
 			return err
 		}
@@ -81,7 +81,7 @@ func (c *Control) Read(ctx context.Context, q Query) ([]Record, error) {
 			}
 			return notFound("topic %q does not exist: create it first, or set missing_ok to treat it as empty", q.Topic)
 		}
-		all, err = c.readMore(ctx, v, q, &r)
+		all, err = v.readMore(ctx, q, &r)
 		return err
 	})
 	if err == nil && q.Form != "" {
@@ -93,7 +93,7 @@ func (c *Control) Read(ctx context.Context, q Query) ([]Record, error) {
 	return all, nil
 }
 
-func (c *Control) readMore(ctx context.Context, v view, q Query, r *reading) ([]Record, error) {
+func (v view) readMore(ctx context.Context, q Query, r *reading) ([]Record, error) {
 	t, err := v.topic(q.Topic, q.Partition)
 	if err != nil {
 		return nil, err
@@ -111,7 +111,7 @@ func (c *Control) readMore(ctx context.Context, v view, q Query, r *reading) ([]
 			r.partitions[p] = &partitionRead{}
 		}
 		x := r.partitions[p]
-		b, err := c.bounds(ctx, v, q.Topic, p)
+		b, err := v.bounds(ctx, q.Topic, p)
 		if err != nil {
 			return nil, err
 		}
@@ -129,7 +129,7 @@ func (c *Control) readMore(ctx context.Context, v view, q Query, r *reading) ([]
 			r.unreserved = 0
 			return nil
 		}
-		err = c.scan(ctx, v, &s, int32(httpmemory.Scale(1<<20)), func(found *record.Record) bool {
+		err = v.scan(ctx, &s, int32(httpmemory.Scale(1<<20)), func(found *record.Record) bool {
 			size := recordCost + len(found.Key) + len(found.Value) + len(found.Headers)
 			r.bytes += size
 			r.unreserved += size + recordCost // the result has a second Record
@@ -169,10 +169,10 @@ const (
 	earliest = -2
 )
 
-func (c *Control) listOffset(
-	ctx context.Context, v view, topic string, partition int32, timestamp int64, committed bool,
+func (v view) listOffset(
+	ctx context.Context, topic string, partition int32, timestamp int64, committed bool,
 ) (int64, error) {
-	resp, err := c.askLeader(ctx, v, topic, partition, &kmsg.ListOffsetsRequest{
+	resp, err := v.askLeader(ctx, topic, partition, &kmsg.ListOffsetsRequest{
 		ReplicaID: -1, IsolationLevel: isolationLevel(committed),
 		Topics: []kmsg.ListOffsetsRequestTopic{{Topic: topic, Partitions: []kmsg.ListOffsetsRequestTopicPartition{
 			{Partition: partition, CurrentLeaderEpoch: -1, Timestamp: timestamp},
@@ -196,16 +196,16 @@ type bounds struct{ start, stable, end int64 }
 
 // bounds returns offsets that reflect every transaction whose EndTxn has returned. The markers of a
 // transaction are written after that response.
-func (c *Control) bounds(ctx context.Context, v view, topic string, partition int32) (b bounds, err error) {
-	if b.start, err = c.listOffset(ctx, v, topic, partition, earliest, false); err != nil {
+func (v view) bounds(ctx context.Context, topic string, partition int32) (b bounds, err error) {
+	if b.start, err = v.listOffset(ctx, topic, partition, earliest, false); err != nil {
 		return b, err
 	}
-	if b.end, err = c.listOffset(ctx, v, topic, partition, latest, false); err != nil {
+	if b.end, err = v.listOffset(ctx, topic, partition, latest, false); err != nil {
 		return b, err
 	}
-	if b.stable, err = c.listOffset(ctx, v, topic, partition, latest, true); err == nil && b.stable < b.end {
-		if err = c.checkTransactions(ctx); err == nil {
-			b.stable, err = c.listOffset(ctx, v, topic, partition, latest, true)
+	if b.stable, err = v.listOffset(ctx, topic, partition, latest, true); err == nil && b.stable < b.end {
+		if err = v.control.checkTransactions(ctx); err == nil {
+			b.stable, err = v.listOffset(ctx, topic, partition, latest, true)
 		}
 	}
 	b.stable = min(b.stable, b.end)
@@ -214,7 +214,7 @@ func (c *Control) bounds(ctx context.Context, v view, topic string, partition in
 
 // checkTransactions returns a temporary error while the markers of a transaction are being written.
 func (c *Control) checkTransactions(ctx context.Context) error {
-	return c.eachRunning(ctx, func(ctx context.Context, s *api.Server) error {
+	return eachRunning(ctx, c, func(ctx context.Context, s *api.Server) error {
 		resp, err := ask(ctx, s, &kmsg.ListTransactionsRequest{StateFilters: []string{"PrepareCommit", "PrepareAbort"}}, 0)
 		if err != nil {
 			return err
@@ -237,14 +237,14 @@ type scan struct {
 }
 
 // scan calls visit for the records that a consumer would get, until it returns false.
-func (c *Control) scan(ctx context.Context, v view, s *scan, fetchBytes int32, visit func(*record.Record) bool) error {
+func (v view) scan(ctx context.Context, s *scan, fetchBytes int32, visit func(*record.Record) bool) error {
 	for more := true; more && s.next < s.end; {
 		p := kmsg.NewFetchRequestTopicPartition()
 		p.Partition, p.FetchOffset, p.PartitionMaxBytes = s.partition, s.next, fetchBytes
 		q := kmsg.NewPtrFetchRequest()
 		q.ReplicaID, q.MaxBytes, q.IsolationLevel = -1, fetchBytes, isolationLevel(s.committed)
 		q.Topics = []kmsg.FetchRequestTopic{{Topic: s.topic, Partitions: []kmsg.FetchRequestTopicPartition{p}}}
-		resp, err := c.askLeader(ctx, v, s.topic, s.partition, q, 12)
+		resp, err := v.askLeader(ctx, s.topic, s.partition, q, 12)
 		if errors.Is(err, protocol.OffsetOutOfRange) {
 			return notYet("offset %d of %s-%d was deleted during the read", s.next, s.topic, s.partition)
 		} else if err != nil {

@@ -34,11 +34,11 @@ func (c *Control) CreateTopic(ctx context.Context, t Topic) error {
 	isOwn := c.created[t.Name]
 	c.mu.Unlock()
 	err := c.retry(ctx, fmt.Sprintf("creating topic %q", t.Name), func() error {
-		v, err := c.view(ctx)
+		v, err := newView(ctx, c)
 		if err != nil {
 			return err
 		}
-		if err = c.create(ctx, v, t); errors.Is(err, protocol.TopicAlreadyExists) && !isOwn {
+		if err = v.create(ctx, t); errors.Is(err, protocol.TopicAlreadyExists) && !isOwn {
 			return c.adopt(ctx, t, err)
 		}
 		return err
@@ -52,14 +52,14 @@ func (c *Control) CreateTopic(ctx context.Context, t Topic) error {
 	return c.awaitMetadata(ctx)
 }
 
-func (c *Control) create(ctx context.Context, v view, t Topic) error {
+func (v view) create(ctx context.Context, t Topic) error {
 	topic := kmsg.CreateTopicsRequestTopic{
 		Topic: t.Name, NumPartitions: cmp.Or(t.Partitions, -1), ReplicationFactor: cmp.Or(t.ReplicationFactor, -1),
 	}
 	for name, value := range t.Config {
 		topic.Configs = append(topic.Configs, kmsg.CreateTopicsRequestTopicConfig{Name: name, Value: &value})
 	}
-	resp, err := c.askController(ctx, v,
+	resp, err := v.askController(ctx,
 		&kmsg.CreateTopicsRequest{Topics: []kmsg.CreateTopicsRequestTopic{topic}, TimeoutMillis: requestTimeoutMs}, 7)
 	if resp != nil && err != nil {
 		message := resp.(*kmsg.CreateTopicsResponse).Topics[0].ErrorMessage
@@ -70,7 +70,7 @@ func (c *Control) create(ctx context.Context, v view, t Topic) error {
 
 // adopt changes an existing topic to t, or returns exists if that would lose something.
 func (c *Control) adopt(ctx context.Context, t Topic, exists error) error {
-	v, err := c.view(ctx)
+	v, err := newView(ctx, c)
 	if err != nil {
 		return err
 	}
@@ -84,7 +84,7 @@ func (c *Control) adopt(ctx context.Context, t Topic, exists error) error {
 		return exists
 	}
 	for p := range n {
-		if end, err := c.listOffset(ctx, v, t.Name, p, latest, false); err != nil {
+		if end, err := v.listOffset(ctx, t.Name, p, latest, false); err != nil {
 			return err
 		} else if end > 0 {
 			return exists
@@ -95,7 +95,7 @@ func (c *Control) adopt(ctx context.Context, t Topic, exists error) error {
 		for name, value := range t.Config {
 			r.Configs = append(r.Configs, kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: name, Value: &value})
 		}
-		resp, err := c.askController(ctx, v,
+		resp, err := v.askController(ctx,
 			&kmsg.IncrementalAlterConfigsRequest{Resources: []kmsg.IncrementalAlterConfigsRequestResource{r}}, 1)
 		if resp != nil {
 			err = withMessage(err, resp.(*kmsg.IncrementalAlterConfigsResponse).Resources[0].ErrorMessage)
@@ -105,7 +105,7 @@ func (c *Control) adopt(ctx context.Context, t Topic, exists error) error {
 		}
 	}
 	if t.Partitions > n {
-		_, err := c.askController(ctx, v, &kmsg.CreatePartitionsRequest{
+		_, err := v.askController(ctx, &kmsg.CreatePartitionsRequest{
 			Topics:        []kmsg.CreatePartitionsRequestTopic{{Topic: t.Name, Count: t.Partitions}},
 			TimeoutMillis: requestTimeoutMs,
 		}, 3)
@@ -125,7 +125,7 @@ func (c *Control) Clean(ctx context.Context, topic string) error {
 		return err
 	}
 	return c.retry(ctx, fmt.Sprintf("cleaning topic %q", topic), func() error {
-		v, err := c.view(ctx)
+		v, err := newView(ctx, c)
 		if err != nil {
 			return err
 		}
@@ -138,14 +138,14 @@ func (c *Control) Clean(ctx context.Context, topic string) error {
 				return s.Clean(ctx, partition.ID{Topic: t.ID, Partition: int32(i)})
 			}
 			// The leader comes last: it removes tombstones only after the followers have compacted.
-			err := c.eachRunning(ctx, func(ctx context.Context, s *api.Server) error {
+			err := eachRunning(ctx, c, func(ctx context.Context, s *api.Server) error {
 				if s.NodeID == p.Leader || !slices.Contains(p.Replicas, s.NodeID) {
 					return nil
 				}
 				return clean(ctx, s)
 			})
 			if err == nil {
-				err = c.atLeader(ctx, v, topic, int32(i), clean)
+				err = v.atLeader(ctx, topic, int32(i), clean)
 			}
 			if err != nil {
 				return err
@@ -164,7 +164,7 @@ func (c *Control) MoveLeader(ctx context.Context, topic string, partition int32,
 		}
 	}
 	err := c.retry(ctx, fmt.Sprintf("moving the leader of %s-%d", topic, partition), func() error {
-		v, err := c.view(ctx)
+		v, err := newView(ctx, c)
 		if err != nil {
 			return err
 		}
@@ -181,7 +181,7 @@ func (c *Control) MoveLeader(ctx context.Context, topic string, partition int32,
 		if !slices.ContainsFunc(c.process.Brokers(), func(b Broker) bool { return b.ID == *to && b.State != Stopped }) {
 			return fmt.Errorf("broker %d cannot lead %s-%d, because it is stopped", *to, topic, partition)
 		}
-		return c.stepToLeader(ctx, v, t, partition, *to)
+		return v.stepToLeader(ctx, t, partition, *to)
 	})
 	if err != nil {
 		return 0, err
@@ -200,7 +200,7 @@ func (c *Control) otherBroker(p *controller.Partition) (other *int32) {
 }
 
 // stepToLeader takes the next step: it makes the broker the preferred replica, and then elects it.
-func (c *Control) stepToLeader(ctx context.Context, v view, t *controller.Topic, partition, to int32) (err error) {
+func (v view) stepToLeader(ctx context.Context, t *controller.Topic, partition, to int32) (err error) {
 	switch p := t.Partitions[partition]; {
 	case len(p.Adding)+len(p.Removing) > 0:
 		return notYet("its replicas are being reassigned: adding %v, removing %v", p.Adding, p.Removing)
@@ -212,7 +212,7 @@ func (c *Control) stepToLeader(ctx context.Context, v view, t *controller.Topic,
 			replaced = max(slices.Index(p.Replicas, p.Leader), 0)
 		}
 		replicas := slices.Concat([]int32{to}, p.Replicas[:replaced], p.Replicas[replaced+1:])
-		_, err = c.askController(ctx, v, &kmsg.AlterPartitionAssignmentsRequest{
+		_, err = v.askController(ctx, &kmsg.AlterPartitionAssignmentsRequest{
 			TimeoutMillis: requestTimeoutMs,
 			Topics: []kmsg.AlterPartitionAssignmentsRequestTopic{{
 				Topic:      t.Name,
@@ -220,7 +220,7 @@ func (c *Control) stepToLeader(ctx context.Context, v view, t *controller.Topic,
 			}},
 		}, 0)
 	case slices.Contains(p.ISR, to):
-		_, err = c.askController(ctx, v, &kmsg.ElectLeadersRequest{
+		_, err = v.askController(ctx, &kmsg.ElectLeadersRequest{
 			TimeoutMillis: requestTimeoutMs,
 			Topics:        []kmsg.ElectLeadersRequestTopic{{Topic: t.Name, Partitions: []int32{partition}}},
 		}, 2)

@@ -51,7 +51,7 @@ func (c *Control) Write(ctx context.Context, topic string, by Partitioner, recor
 	if by != "" && by != Murmur2 && by != CRC32 {
 		return nil, invalid("unknown partitioner %q: use %s or %s", by, Murmur2, CRC32)
 	}
-	v, err := c.ensureTopic(ctx, topic)
+	v, err := ensureTopic(ctx, c, topic)
 	if err != nil {
 		return nil, err
 	}
@@ -84,10 +84,10 @@ func (c *Control) Write(ctx context.Context, topic string, by Partitioner, recor
 }
 
 // ensureTopic returns a view that has the topic.
-func (c *Control) ensureTopic(ctx context.Context, topic string) (v view, err error) {
+func ensureTopic(ctx context.Context, c *Control, topic string) (v view, err error) {
 	created := false
 	err = c.retry(ctx, fmt.Sprintf("creating topic %q", topic), func() error {
-		if v, err = c.view(ctx); err != nil {
+		if v, err = newView(ctx, c); err != nil {
 			return err
 		}
 		if _, err = v.topic(topic, nil); err == nil || topic == "" {
@@ -96,7 +96,7 @@ func (c *Control) ensureTopic(ctx context.Context, topic string) (v view, err er
 		if !v.server.Config.Bool("auto.create.topics.enable") {
 			return notFound("%v, and auto.create.topics.enable is false: create it first", err)
 		}
-		if err = c.create(ctx, v, Topic{Name: topic}); err != nil && !errors.Is(err, protocol.TopicAlreadyExists) {
+		if err = v.create(ctx, Topic{Name: topic}); err != nil && !errors.Is(err, protocol.TopicAlreadyExists) {
 			return err
 		}
 		created = true
@@ -182,11 +182,11 @@ func (c *Control) produce(ctx context.Context, topic string, partition int32, ba
 		return withMessage(err, result.ErrorMessage)
 	}
 	err = c.retry(ctx, "writing records", func() error {
-		v, err := c.view(ctx)
+		v, err := newView(ctx, c)
 		if err != nil {
 			return err
 		}
-		return c.atLeader(ctx, v, topic, partition, send)
+		return v.atLeader(ctx, topic, partition, send)
 	})
 	return base, err
 }

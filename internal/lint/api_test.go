@@ -72,8 +72,8 @@ func reachableLines(roots, candidates []string) map[string]bool {
 	return reached
 }
 
-// loadPackages returns the types of packages from the export data that the compiler writes.
-func loadPackages(dir string, paths ...string) ([]*types.Package, error) {
+// compiledArchives returns the compiler's output files for packages and their dependencies, by import path.
+func compiledArchives(dir string, paths ...string) (map[string]string, error) {
 	cmd := exec.Command("go", append([]string{"list", "-trimpath", "-export", "-deps", "-f", "{{if .Export}}{{.ImportPath}}={{.Export}}{{end}}"}, paths...)...)
 	cmd.Dir = dir
 	// These packages are compiled already if the flags are those of make build.
@@ -89,6 +89,15 @@ func loadPackages(dir string, paths ...string) ([]*types.Package, error) {
 		if p, file, ok := strings.Cut(strings.TrimSpace(line), "="); ok {
 			exports[p] = file
 		}
+	}
+	return exports, nil
+}
+
+// loadPackages returns the types of packages from the export data that the compiler writes.
+func loadPackages(dir string, paths ...string) ([]*types.Package, error) {
+	exports, err := compiledArchives(dir, paths...)
+	if err != nil {
+		return nil, err
 	}
 	from := importer.ForCompiler(token.NewFileSet(), "gc", func(p string) (io.ReadCloser, error) { return os.Open(exports[p]) })
 	var packages []*types.Package

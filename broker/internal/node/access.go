@@ -22,7 +22,7 @@ import (
 // Slot has the latest run of a broker. A handle embeds it, so that packages below broker reach the
 // node without an exported method of the handle.
 type Slot struct {
-	latest   atomic.Pointer[Node]
+	latest   atomic.Pointer[Instance]
 	services atomic.Pointer[server.Services]
 }
 
@@ -32,11 +32,30 @@ func (s *Slot) self() *Slot { return s }
 type Handle interface{ self() *Slot }
 
 // Of returns the latest node of a handle, which may have stopped. It is nil before the first start.
-func Of(h Handle) *Node { return h.self().latest.Load() }
+func Of(h Handle) *Node {
+	n, _ := InstanceOf(h).(*Node)
+	return n
+}
+
+// Instance is a *Node where a handle's importers can see it: in the handle's fields and signatures, and
+// in methods that are short enough to be inlined. They would compile Node's generic types again.
+type Instance interface {
+	ID() int32
+	ClusterID() string
+	Reset(ctx context.Context, allMembers bool) error
+}
+
+// InstanceOf is Of without the node's type.
+func InstanceOf(h Handle) Instance {
+	if latest := h.self().latest.Load(); latest != nil {
+		return *latest
+	}
+	return nil
+}
 
 // Store makes n the latest node of a handle.
 func Store(h Handle, n *Node) {
-	h.self().latest.Store(n)
+	h.self().latest.Store(new(Instance(n)))
 	if services := h.self().services.Load(); services != nil {
 		n.serving.server.SetServices(*services)
 	}

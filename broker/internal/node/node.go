@@ -53,7 +53,7 @@ func Start(ctx context.Context, cfg Config) (_ *Node, err error) {
 	if err := n.storage.dirs.CheckRollback(); err != nil {
 		return nil, err
 	}
-	n.cfg.Peers.addAddress(n.run, n.cluster.calls.Address())
+	n.cfg.Peers.addAddress(n.settings.String("node.id"), n.cluster.calls.Address())
 	if err := n.startInCluster(ctx); err != nil {
 		return nil, n.cluster.lineage.Explain(ctx, n.cluster.explain(err))
 	}

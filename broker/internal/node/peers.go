@@ -12,18 +12,26 @@ import (
 type Peers struct {
 	mu        sync.Mutex
 	addresses map[string]string // the latest address for each node id
-	Running   func() []*Node    // the brokers that have started, by node id
+	Running   func() []Handle   // the brokers that have started, by node id
 }
 
-// with returns all running brokers of the Cluster that n belongs to, or only n.
-func (p *Peers) with(n *Node) []*Node {
-	if p == nil {
+// Running returns the nodes of the brokers that have started, by node id.
+func Running(p *Peers) (nodes []*Node) {
+	for _, h := range p.Running() {
+		nodes = append(nodes, Of(h))
+	}
+	return nodes
+}
+
+// withPeers returns all running brokers of the Cluster that n belongs to, or only n.
+func (n *Node) withPeers() []*Node {
+	if n.cfg.Peers == nil {
 		return []*Node{n}
 	}
-	return p.Running()
+	return Running(n.cfg.Peers)
 }
 
-func (p *Peers) addAddress(r *run, address string) {
+func (p *Peers) addAddress(nodeID, address string) {
 	if p == nil {
 		return
 	}
@@ -32,18 +40,18 @@ func (p *Peers) addAddress(r *run, address string) {
 	if p.addresses == nil {
 		p.addresses = map[string]string{}
 	}
-	p.addresses[r.settings.String("node.id")] = address
+	p.addresses[nodeID] = address
 }
 
 // otherAddresses returns the addresses of the other brokers.
-func (p *Peers) otherAddresses(r *run) (others []string) {
+func (p *Peers) otherAddresses(nodeID string) (others []string) {
 	if p == nil {
 		return nil
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for id, address := range p.addresses {
-		if id != r.settings.String("node.id") {
+		if id != nodeID {
 			others = append(others, address)
 		}
 	}

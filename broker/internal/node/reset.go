@@ -68,7 +68,7 @@ func (s *initialState) refused(place string, code protocol.Code, message string)
 
 // Reset implements broker.Broker.ResetWith for the running nodes. Only one reset may run at a time.
 func (n *Node) Reset(ctx context.Context, allMembers bool) error {
-	all := n.cfg.Peers.with(n)
+	all := n.withPeers()
 	if err := n.requireAllNodes(all); err != nil {
 		return fmt.Errorf("reset: %w", err)
 	}

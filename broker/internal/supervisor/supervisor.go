@@ -29,8 +29,8 @@ type Broker interface {
 
 // Supervisor implements control.Process.
 type Supervisor struct {
-	Control *control.Control
-	Faults  *fault.Set
+	control *control.Control
+	faults  *fault.Set
 	settle  func(context.Context) error
 
 	// The locks are taken in this order.
@@ -61,10 +61,16 @@ type restart struct {
 // New returns a Supervisor without brokers. settle waits until the brokers of a cluster know each
 // other; it is nil for a single broker.
 func New(settle func(context.Context) error) *Supervisor {
-	s := &Supervisor{Faults: fault.NewSet(), settle: settle, nodes: map[int32]*supervised{}}
-	s.Control = control.New(s, s.Faults)
+	s := &Supervisor{faults: fault.NewSet(), settle: settle, nodes: map[int32]*supervised{}}
+	s.control = control.New(s, s.faults)
 	return s
 }
+
+// Control returns the control API of the brokers.
+func (s *Supervisor) Control() *control.Control { return s.control }
+
+// Faults returns the faults that the control API injects.
+func (s *Supervisor) Faults() *fault.Set { return s.faults }
 
 // Attach must be called after each start of a broker.
 func (s *Supervisor) Attach(b Broker) {
@@ -311,7 +317,7 @@ func (s *Supervisor) await(ctx context.Context, check func(*node.Node) error) er
 func (s *Supervisor) Reset(ctx context.Context, reset func() error) error {
 	s.resetting.Lock()
 	defer s.resetting.Unlock()
-	s.Control.Forget()
+	s.control.Forget()
 	var ids []int32
 	s.mu.Lock()
 	for id, n := range s.nodes {
