@@ -20,7 +20,7 @@ func enterGate(t *testing.T) {
 		"Makefile":      "Makefile: ;\nbuild: ;\n%:\n\t@testing/check $@\n",
 		"testing/check": "#!/bin/sh\necho $1 >>bin/ran\n[ ! -e bin/$1 ] || . bin/$1\n",
 	}
-	for _, name := range []string{".ci/run", ".ci/failures"} {
+	for _, name := range []string{".ci/run", ".ci/contain", ".ci/failures"} {
 		text, err := os.ReadFile("../../" + name)
 		must(t, err)
 		files[name] = string(text)
