@@ -29,6 +29,9 @@ GOLANGCI  ?= $(GO) run github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2
 # of this machine, and the tests that build a copy of the tree share the build cache.
 export CGO_ENABLED := 0
 export GOFLAGS += -trimpath
+# With fewer garbage collections, the compiler needs a quarter less CPU time. The limit lets four
+# compilers run in 4 GiB. -toolexec affects neither the tests' environment nor the keys of the build cache.
+export GOFLAGS += '-toolexec=env GOGC=400 GOMEMLIMIT=700MiB'
 
 # Packages that start no goroutine, nor do their tests (internal/lint checks that), so that the race
 # detector would find nothing. It makes them several times slower.
@@ -42,7 +45,7 @@ UNRACED_FILES := grep -rlE --include='*_test.go' 'if .*RaceEnabled' .
 UNRACED    := $(UNRACED_FILES) | xargs awk '/^func /{split($$2, name, "(")} /if .*RaceEnabled/{print "^" name[1] "$$"}' | sort -u
 UNRACED_IN := $(UNRACED_FILES) | xargs dirname | sort -u
 
-.PHONY: help build install run check test stress test-long test-race test-serial test-virtual test-clients test-roundtrip test-reset test-differential test-faults soak compat bench image arm64 platforms dist fuzz gofmt golangci vet lint alerts kubernetes clean
+.PHONY: help build install run check test stress test-long test-race test-serial test-virtual test-clients test-roundtrip test-reset test-differential test-faults soak compat bench image arm64 platforms cross-vet dist fuzz gofmt golangci vet lint alerts kubernetes clean
 
 help:
 	@echo 'make build    bin/weir, a static binary'
@@ -58,10 +61,11 @@ help:
 	@echo 'make bench    the figures of docs/benchmarks.md, beside Kafka (Java, Maven, root; 65 minutes)'
 	@echo 'make image    a container image, for another machine with ARCH=arm64 (Docker, and Debian for bash-static and busybox-static)'
 	@echo 'make platforms  compile the program for each platform of make dist'
+	@echo 'make cross-vet  go vet for macOS and Windows'
 	@echo 'make arm64    tests of files and codecs on an emulated arm64 processor (qemu-user)'
 	@echo 'make dist     bin/dist: archives and packages for all platforms, SBOM and checksums (VERSION=1.2.3 HOMEPAGE=https://github.com/you/weir; Python, Node.js and Maven for their packages)'
 	@echo 'make fuzz     each fuzz target for FUZZTIME=$(FUZZTIME)'
-	@echo 'make lint     gofmt, golangci-lint, vet for macOS and Windows, and the checks of internal/lint'
+	@echo 'make lint     gofmt, golangci-lint, type checks for macOS and Windows, and the checks of internal/lint'
 	@echo 'make alerts   the unit tests of the alert rules (promtool)'
 	@echo 'make kubernetes  generate deploy/kubernetes/weir.yaml from the chart (helm)'
 
@@ -203,6 +207,11 @@ arm64:
 platforms:
 	$(GO) run ./internal/dist -compile
 
+# make lint only type-checks for these systems, because vet compiles everything for each of them.
+cross-vet:
+	@set -ex; for module in $(MODULES); do GOOS=darwin $(GO) vet -C $$module ./...; done
+	GOOS=windows $(GO) vet ./...
+
 dist:
 	$(GO) run ./internal/dist -version '$(VERSION)' $(if $(HOMEPAGE),-home '$(HOMEPAGE)')
 
@@ -229,18 +238,16 @@ golangci:
 	  $(GOLANGCI) run $(TAGS:%=--build-tags %) --enable-only errcheck,errorlint --new-from-rev a1cfec24 $(LINTED)
 
 # Only the package that needs the tag gets it, so that lint and the tests compile the others once.
-# For macOS, vet shares what make platforms compiles without optimization.
 vet: gofmt
 	@packages=$$($(GO) list ./...) && $(MAKE) --no-print-directory golangci MODULE=. \
 	  LINTED="$$(echo "$$packages" | grep -vx weir/testing/internal/virtual | sed 's/^weir/./' | xargs)"
 	@$(MAKE) --no-print-directory golangci MODULE=. LINTED=./testing/internal/virtual TAGS=synctests
 	@set -e; for module in $(filter-out .,$(MODULES)); do $(MAKE) --no-print-directory golangci MODULE=$$module LINTED=./...; done
-	@set -ex; for module in $(MODULES); do \
-	  GOOS=darwin $(GO) vet -C $$module '-gcflags=all=-N -l -dwarf=false' ./...; done
-	GOOS=windows $(GO) vet '-gcflags=all=-N -l -dwarf=false' ./...
+	$(GO) run -C compat-tests ./internal/typecheck darwin $(MODULES:%=../%)
+	$(GO) run -C compat-tests ./internal/typecheck windows ..
 
 lint: vet
-	$(GO) test -count=1 ./internal/lint
+	$(GO) test -vet=off -count=1 ./internal/lint
 
 alerts:
 	promtool test rules deploy/grafana/alerts_test.yaml

@@ -22,6 +22,7 @@ require (
 	github.com/xdg-go/scram v1.4.1
 	golang.org/x/net v0.65.0
 	golang.org/x/sys v0.51.0
+	golang.org/x/tools v0.53.0
 	k8s.io/api v0.37.4
 	k8s.io/apimachinery v0.37.4
 	sigs.k8s.io/yaml v1.6.0
