@@ -4,6 +4,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -26,6 +27,9 @@ func TestKeptHistories(t *testing.T) {
 		dir := t.TempDir()
 		unpack(t, keptFile(commit, "-histories.tar.gz"), dir)
 		m := &maker{t: t, ctx: WaitContext(t)}
+		if slices.Contains(releasedSince("cb38d5a"), commit) {
+			fileHas(t, dir, "copy/data/__cluster_metadata/snapshots/*/state.bin", "weir.recovery.version", "unsettled")
+		}
 		bucket := append(startFolderBucket(t, filepath.Join(dir, "bucket")), keptSettings...)
 		empty := append(startFolderBucket(t, t.TempDir()), keptSettings...)
 
@@ -76,6 +80,7 @@ func makeKeptHistories(t *testing.T, commit string) {
 		m.must(os.CopyFS(filepath.Join(dir, to, "data"), os.DirFS(filepath.Join(dir, from, "data"))))
 	}
 	m.tiered()
+	m.commit("ahead", "tiered", 16) // since cb38d5a, a recovery stores the log's end, 14, which limits this offset
 	b.Stop(t)
 	clone("source", "copy")
 	b.Restart(t)
@@ -141,23 +146,17 @@ func makeKeptRecovery(t *testing.T, commit string) {
 	c := newKeptCluster(t, dir, "", "unclean.leader.election.enable=true")
 	m := &maker{t, WaitContext(t), c[2].Addr}
 	m.must(c.run())
-	produce := func(topic string, round int, inSync ...int32) {
-		m.awaitInSync(topic, inSync...)
-		client := m.client()
-		defer client.Close()
-		m.produce(client, topic, round, 3)
-	}
 	client := m.client()
 	defer client.Close()
 	for _, topic := range []string{"longest", "truncated"} {
 		m.place(client, topic, 1, 1, 2)
-		produce(topic, 0, 1, 2)
+		m.replicate(topic, 0, 1, 2)
 	}
 	c[0].Stop(t)
-	produce("truncated", 1, 2)
+	m.replicate("truncated", 1, 2)
 	c[1].Stop(t)
 	c[0].Restart(t)
-	produce("truncated", 2, 1)
+	m.replicate("truncated", 2, 1)
 	c[1].Restart(t)
 	m.awaitInSync("truncated", 1, 2)
 	move := kadm.AlterPartitionAssignmentsReq{}
@@ -167,7 +166,7 @@ func makeKeptRecovery(t *testing.T, commit string) {
 
 	m.awaitInSync("longest", 1, 2)
 	c[0].Stop(t)
-	produce("longest", 1, 2)
+	m.replicate("longest", 1, 2)
 	c[1].Stop(t)
 	c[2].Stop(t)
 	standby := m.recovery(c[1], "--standby")
@@ -175,6 +174,23 @@ func makeKeptRecovery(t *testing.T, commit string) {
 	m.must(m.recovery(c[0], "--restore", "--without", "3", "--yes").Run())
 	m.must(standby.Wait())
 	pack(t, keptFile(commit, "-recovery.tar.gz"), dir, "1/data", "2/data", "3/data")
+}
+
+// replicate produces three records once exactly these replicas are in sync.
+func (m *maker) replicate(topic string, round int, inSync ...int32) {
+	m.awaitInSync(topic, inSync...)
+	client := m.client()
+	defer client.Close()
+	m.produce(client, topic, round, 3)
+}
+
+// commit commits an offset for the first partition of a topic.
+func (m *maker) commit(group, topic string, offset int64) {
+	client := m.client()
+	defer client.Close()
+	offsets := kadm.Offsets{}
+	offsets.AddOffset(topic, 0, offset, -1)
+	m.must(kadm.NewClient(client).CommitAllOffsets(m.ctx, group, offsets))
 }
 
 // recovery returns weir cluster recover with the configuration of a stopped broker.
@@ -214,4 +230,18 @@ func (m *maker) awaitInSync(topic string, replicas ...int32) {
 func hasFile(dir, pattern string) bool {
 	paths, _ := filepath.Glob(filepath.Join(dir, pattern)) // the patterns are valid
 	return len(paths) > 0
+}
+
+const metadataLog = "__cluster_metadata/log/*"
+
+// fileHas checks that the result of onlyFile matches regular expressions. It must precede the first start on
+// that data, which could write the same records.
+func fileHas(t *testing.T, dir, pattern string, expressions ...string) {
+	t.Helper()
+	path, data := onlyFile(t, dir, pattern)
+	for _, expression := range expressions {
+		if !regexp.MustCompile("(?s)" + expression).Match(data) {
+			t.Errorf("%s has nothing that matches %q", path, expression)
+		}
+	}
 }

@@ -2,6 +2,7 @@ package compat
 
 import (
 	"context"
+	"errors"
 	"flag"
 	"fmt"
 	"os"
@@ -15,6 +16,7 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -259,6 +261,11 @@ func (d *description) groups() {
 		for _, g := range listed.Sorted() {
 			d.line("%s group %s: %s, %s", kind, g.Group, g.ProtocolType, g.State)
 			offsets, err := d.admin.FetchOffsets(d.ctx, g.Group)
+			// After a recovery, an offset is unstable until its partition's leader has reported the end.
+			for err == nil && errors.Is(offsets.Error(), kerr.UnstableOffsetCommit) {
+				time.Sleep(20 * time.Millisecond) // clients can only poll
+				offsets, err = d.admin.FetchOffsets(d.ctx, g.Group)
+			}
 			d.must(err)
 			for _, o := range offsets.Sorted() {
 				d.line("  %s-%d: %d, epoch %d, %q", o.Topic, o.Partition, o.At, o.LeaderEpoch, o.Metadata)
