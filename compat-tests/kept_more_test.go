@@ -90,10 +90,7 @@ func showRecording(t *testing.T, dir string) string {
 // schemas registers a schema of each type.
 func (m *maker) schemas(b *Broker) {
 	r := StartRegistry(m.t, b)
-	defer func() { // without a kill, it leaves its group, whose state is part of the data
-		m.must(r.cmd.Process.Signal(syscall.SIGTERM))
-		_ = r.cmd.Wait()
-	}()
+	defer m.stopRegistry(r)
 	for subject, body := range map[string]string{
 		"avro-value":     `{"schema": "{\"type\":\"record\",\"name\":\"A\",\"fields\":[{\"name\":\"n\",\"type\":\"int\"}]}"}`,
 		"json-value":     `{"schemaType": "JSON", "schema": "{\"type\":\"object\",\"properties\":{\"n\":{\"type\":\"integer\"}}}"}`,
@@ -108,6 +105,12 @@ func (m *maker) schemas(b *Broker) {
 			m.t.Fatalf("register %s: %s: %s", subject, resp.Status, text)
 		}
 	}
+}
+
+// stopRegistry lets a registry leave its group, whose state is part of the data.
+func (m *maker) stopRegistry(r *Registry) {
+	m.must(r.cmd.Process.Signal(syscall.SIGTERM))
+	_ = r.cmd.Wait() // the exit code after a signal is 130
 }
 
 // readSchemas returns all schemas of the registry, without the fields that later commits added.
