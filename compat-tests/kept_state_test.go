@@ -147,6 +147,36 @@ func TestKeptPacks(t *testing.T) {
 	})
 }
 
+// An earlier commit has reset a broker. A topic that is created again gets its old id and a higher leader
+// epoch, which clients that stay connected need.
+func TestKeptReset(t *testing.T) {
+	create := func(t *testing.T, b *Broker) (id string, epoch int32) {
+		m := &maker{t, WaitContext(t), b.Addr}
+		client := m.client()
+		defer client.Close()
+		m.place(client, "orders", 1, 1)
+		topics, err := kadm.NewClient(client).ListTopics(m.ctx)
+		m.must(err)
+		return topics["orders"].ID.String(), topics["orders"].Partitions[0].LeaderEpoch
+	}
+	forKeptStateSince(t, "cb38d5a", func(t *testing.T, commit string) {
+		b, url := StartResettable(t)
+		id, _ := create(t, b)
+		mustSucceed(t, os.WriteFile(filepath.Join(b.dir, "topic-id"), []byte(id), 0o644))
+		Reset(t, url)
+		b.Stop(t)
+		pack(t, keptFile(commit, "-reset.tar.gz"), b.dir, "data", "topic-id")
+	}, func(t *testing.T, commit string) {
+		dir := t.TempDir()
+		unpack(t, keptFile(commit, "-reset.tar.gz"), dir)
+		fileHas(t, dir, "data/"+metadataLog, "resets", "orders.removed")
+		_, want := onlyFile(t, dir, "topic-id")
+		if id, epoch := create(t, startKept(t, dir)); id != string(want) || epoch < 1 {
+			t.Errorf("the topic has id %q and leader epoch %d, want %q and an epoch above 0", id, epoch, want)
+		}
+	})
+}
+
 // keptProxyFile has a cluster with a standby. The words in capitals are also in the stored state.
 const keptProxyFile = `state: STATE
 clusters:
