@@ -250,8 +250,17 @@ var shareScripts = []script{
 		s.sharing(one)
 		one.take("at most a byte", v, 4, func(q shareFetch) { q.MaxBytes = 1 })
 		less := func(what string, wait int32) {
-			s.ask(what, v, one.fetch(func(q shareFetch) { q.MinBytes, q.MaxRecords, q.MaxWaitMillis = 1<<20, 1, wait }))
-			one.next++
+			s.until(func() bool {
+				q := one.fetch(func(q shareFetch) { q.MinBytes, q.MaxRecords, q.MaxWaitMillis = 1<<20, 1, wait })
+				r, ok := s.ask(what, v, q).(*kmsg.ShareFetchResponse)
+				one.next++
+				// Kafka unlocks the partition after it has responded, so the next request can find it locked.
+				wasLocked := s.name == "Kafka" && ok && r.ErrorCode == 0 && len(r.Topics) == 0
+				if wasLocked {
+					s.answers = s.answers[:len(s.answers)-1]
+				}
+				return !wasLocked
+			})
 		}
 		less("too few bytes for a request that does not wait", 0)
 		less("too few bytes until the end of the wait", 300)
