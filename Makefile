@@ -36,7 +36,15 @@ export GOFLAGS += '-toolexec=env GOGC=400 GOMEMLIMIT=700MiB'
 # Packages that start no goroutine, nor do their tests (internal/lint checks that), so that the race
 # detector would find nothing. It makes them several times slower.
 SERIAL := broker/partition broker/share/inflight config controller coordinator/group coordinator/group/assignor \
-  coordinator/share coordinator/txn sim registry/avro security/acl
+  coordinator/share coordinator/txn internal/balance protocol protocol/messageset protocol/response proxy/apis \
+  proxy/ports registry/avro registry/jsonschema registry/protobuf registry/readable registry/schema registry/state \
+  registry/validate security/acl security/keystore sim
+
+# Lists the packages in which -short leaves out more than repetitions. internal/lint checks that the
+# pattern has every helper that asks for -short.
+SHORTENING := testing\.Short|testenv\.IfShort|testbed\.Long|testbed\.Main|vfstest\.Main
+SHORTENED   = grep -lE '$(SHORTENING)' $$($(PACKAGES) | sed '/internal.lint$$/d; s|^weir|.|; s|$$|/*_test.go|') | \
+  xargs -n 1 dirname | sort -u
 
 # Tests that measure memory, and long tests with a single goroutine, skip under the race detector,
 # which multiplies memory and time. These commands list them, each between ^ and $$, and their
@@ -45,7 +53,7 @@ UNRACED_FILES := grep -rlE --include='*_test.go' 'if .*RaceEnabled' .
 UNRACED    := $(UNRACED_FILES) | xargs awk '/^func /{split($$2, name, "(")} /if .*RaceEnabled/{print "^" name[1] "$$"}' | sort -u
 UNRACED_IN := $(UNRACED_FILES) | xargs dirname | sort -u
 
-.PHONY: help build install run check test stress test-long test-race test-serial test-virtual test-clients test-roundtrip test-reset test-differential test-faults soak compat bench image arm64 platforms cross-vet dist fuzz gofmt golangci vet lint alerts kubernetes clean
+.PHONY: help build install run check test stress test-long test-race test-serial test-skipped test-virtual test-clients test-roundtrip test-reset test-differential test-faults soak compat bench image arm64 platforms cross-vet dist fuzz gofmt golangci vet lint alerts kubernetes clean
 
 help:
 	@echo 'make build    bin/weir, a static binary'
@@ -123,6 +131,7 @@ test-long: test-race test-serial test-virtual test-clients
 # The race detector needs a C compiler that can link, so that is what is tried. By default, each
 # program with the detector sleeps for a second before it exits. The tests that run without the
 # detector measure memory: one package at a time, for a busy machine collects garbage later.
+# With SHORT=-short, as in the merge gate, make test and make test-skipped run those.
 test-race:
 	@race=; \
 	if [ "$(RACE)" != off ]; then \
@@ -133,17 +142,23 @@ test-race:
 	set -e -- $$($(PACKAGES) | grep -vxF -e weir/internal/lint $(SERIAL:%=-e weir/%)); \
 	if [ -n "$$race" ]; then \
 	  $(call say,packages with goroutines under the race detector); \
-	  CGO_ENABLED=1 GORACE=atexit_sleep_ms=0 $(GO) test -vet=off -race -timeout 30m "$$@"; \
+	  CGO_ENABLED=1 GORACE=atexit_sleep_ms=0 $(GO) test -vet=off -race $(SHORT) -timeout 30m "$$@"; \
+	  [ -z '$(SHORT)' ] || exit 0; \
 	  $(call say,tests of memory and long tests with one goroutine); \
 	  $(GO) test -vet=off -p 1 -timeout 30m -run "$$($(UNRACED) | paste -sd '|' -)" $$($(UNRACED_IN)); \
 	else \
 	  $(call say,packages with goroutines: RACE=off or no C compiler); \
-	  $(GO) test -vet=off -timeout 30m "$$@"; \
+	  $(GO) test -vet=off $(SHORT) -timeout 30m "$$@"; \
 	fi
 
 test-serial:
 	@$(call say,packages without goroutines)
 	$(GO) test -vet=off -timeout 30m $(SERIAL:%=./%)
+
+# Completes make test: every test and case that -short skips, but no further seeds or repetitions.
+test-skipped:
+	@$(call say,packages whose tests -short skips)
+	packages=$$($(SHORTENED)) && [ -n "$$packages" ] && TEST_ROUNDS=few $(GO) test -vet=off -p 1 -timeout 30m $$packages
 
 # The tag makes franz-go's locks work in virtual time.
 test-virtual:

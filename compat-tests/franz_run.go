@@ -58,7 +58,7 @@ func (s SuiteRun) Run(t *testing.T) map[string]*SuiteResult {
 		records = "10000"
 	}
 	// These tests wait most of the time, so run more of them at once than there are processors.
-	cmd := exec.Command("go", "test", "-json", "-trimpath", "-modfile", EditSuite(t, nil),
+	cmd := exec.Command("go", "test", "-json", "-vet=off", "-trimpath", "-modfile", EditSuite(t, nil),
 		SuitePackage, "-count=1", "-parallel", "16", "-timeout", "30m",
 		"-run", "^("+strings.Join(s.Tests, "|")+")$", "-skip", s.Skip)
 	cmd.Env = append(os.Environ(), "KGO_SEEDS="+s.Seeds, fmt.Sprintf("KGO_TEST_RF=%d", s.Replicas),

@@ -16,6 +16,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/testenv"
 	"weir/internal/testport"
 	"weir/protocol"
 	"weir/testing/testseed"
@@ -123,10 +124,7 @@ func (c *portCluster) writeTo(ctx context.Context, t testing.TB, bootstrap strin
 func TestRecordsReachTheirCluster(t *testing.T) {
 	seed := testseed.Get(t)
 	r := rand.New(rand.NewPCG(seed, 2))
-	files := 12
-	if testing.Short() {
-		files = 3
-	}
+	files := testenv.Rounds(3, 12)
 	for range files {
 		restartWithRandomClusters(t, r)
 	}

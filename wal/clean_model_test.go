@@ -394,10 +394,7 @@ func TestCompactionCrashes(t *testing.T) {
 	seed := testseed.Get(t)
 	rnd := rand.New(rand.NewPCG(seed, 2))
 	points := vfs.Only(vfs.Sync, vfs.SyncDir, vfs.Rename, vfs.Remove, vfs.Create, vfs.Truncate, vfs.Write)
-	images := 3
-	if testing.Short() {
-		images = 1
-	}
+	images := testenv.Rounds(1, 3)
 	for n, step := turns(rnd); ; n += step {
 		m, path := &table{clock: newTestClock()}, t.TempDir()
 		f := vfs.NewFault(vfs.OS, t.TempDir())

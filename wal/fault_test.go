@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/internal/testenv"
 	"weir/protocol/record"
 	"weir/testing/testseed"
 	"weir/wal/vfs"
@@ -241,10 +242,7 @@ func TestCrashAtEveryPoint(t *testing.T) {
 	seed := testseed.Get(t)
 	rnd := rand.New(rand.NewPCG(seed, 2))
 	points := vfs.Only(vfs.Sync, vfs.SyncDir, vfs.Rename, vfs.Remove, vfs.Create, vfs.Truncate, vfs.Write)
-	images := 4
-	if testing.Short() {
-		images = 1
-	}
+	images := testenv.Rounds(1, 4)
 	for n, step := turns(rnd); ; n += step {
 		h, path := newHistory(), t.TempDir()
 		f := vfs.NewFault(vfs.OS, t.TempDir())

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"weir/internal/syserr"
+	"weir/internal/testenv"
 	"weir/wal/vfs"
 )
 
@@ -36,7 +37,7 @@ func cutOffsets(t *testing.T, path string) (offsets []int64) {
 // between segments and in the last segment.
 func TestSetAsideFrom(t *testing.T) {
 	x := newSample(t, stopCleanly)
-	stride := rounds(11, 1)
+	stride := testenv.IfShort(11, 1)
 	for i, offset := range []int64{0, 7, 30, 87} {
 		for n, killed := 1+i%stride, true; killed; n += stride {
 			path, f := copyTree(t, x.path), vfs.NewFault(vfs.Unsynced, "")

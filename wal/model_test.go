@@ -16,6 +16,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/internal/testenv"
 	"weir/protocol/record"
 	"weir/testing/testseed"
 	"weir/wal/vfs"
@@ -529,10 +530,7 @@ func TestModel(t *testing.T) {
 		o.tailBudget = 1 << 20
 		x := &machine{t: t, rnd: rand.New(rand.NewPCG(seed, 1)), opts: o, path: t.TempDir(), ts: 1000}
 		x.open()
-		steps := 250
-		if testing.Short() {
-			steps = 60
-		}
+		steps := testenv.Rounds(60, 250)
 		for range steps {
 			x.step()
 		}

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"testing"
 
+	"weir/internal/testenv"
 	"weir/testing/testseed"
 	"weir/wal/vfs"
 	"weir/wal/vfs/vfstest"
@@ -73,10 +74,7 @@ func childWriter(path string) {
 func TestSIGKILL(t *testing.T) {
 	path := t.TempDir()
 	rnd := rand.New(rand.NewPCG(testseed.Get(t), 4))
-	kills := 25
-	if testing.Short() {
-		kills = 2
-	}
+	kills := testenv.Rounds(2, 25)
 	for range kills {
 		cmd := child("writer", path)
 		out, err := cmd.StdoutPipe()

@@ -193,7 +193,7 @@ func TestRepairCrashes(t *testing.T) {
 	rnd := rand.New(rand.NewPCG(testseed.Get(t), 16))
 	points := vfs.Only(vfs.Sync, vfs.SyncDir, vfs.Rename, vfs.Remove, vfs.Create, vfs.Truncate, vfs.Write)
 	for _, states := range [][]string{{"one page", "torn", "one page"}, {"missing", "whole", "missing"}} {
-		for n := 1 + rnd.IntN(rounds(8, 1)); ; n += rounds(8, 1) {
+		for n := 1 + rnd.IntN(testenv.IfShort(8, 1)); ; n += testenv.IfShort(8, 1) {
 			path := copyTree(t, x.path)
 			for k, state := range states {
 				x.editSegment(t, path, k, segmentStates[state])

@@ -16,6 +16,7 @@ import (
 	"weir/broker/replica"
 	"weir/config"
 	"weir/controller"
+	"weir/internal/testenv"
 	"weir/protocol"
 	"weir/protocol/record"
 	"weir/security/acl"
@@ -26,10 +27,7 @@ import (
 // changed, and the other always reads the whole session. Their responses must be the same bytes at the
 // same time, and they must propose the same changes of the ISR.
 func TestSessionsMatchFullScan(t *testing.T) {
-	seeds := 40
-	if testing.Short() {
-		seeds = 4
-	}
+	seeds := testenv.Rounds(4, 40)
 	for seed := range testseed.Range(t, seeds) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

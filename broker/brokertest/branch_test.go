@@ -299,7 +299,7 @@ func TestBranchInterrupted(t *testing.T) {
 	want := everything(t, source, kgo.ReadUncommitted(), "orders", "accounts")
 	groups := groupOffsets(t, source)
 	logger := logOnFailure(t)
-	for after := time.Millisecond; ; after += after / time.Duration(testenv.Rounds(1, 4)) {
+	for after := time.Millisecond; ; after += after / time.Duration(testenv.IfShort(1, 4)) {
 		data := filepath.Join(t.TempDir(), "data")
 		ctx, cancel := context.WithTimeout(t.Context(), after)
 		set := []string{"listeners=PLAINTEXT://127.0.0.1:0", "log.dirs=" + data, "branch=" + source.Addr(), "fsync.enable=false"}

@@ -15,6 +15,7 @@ import (
 
 	"weir/broker/partition"
 	"weir/controller"
+	"weir/internal/testenv"
 	"weir/protocol"
 	"weir/protocol/record"
 	"weir/testing/testseed"
@@ -157,10 +158,7 @@ func logDirs(t *testing.T, dir string) []string {
 // killed process. It must contain every record that was acknowledged before the copy began, exactly
 // once, and the broker must recognize retries.
 func TestKilled(t *testing.T) {
-	for round := range 4 {
-		if round > 0 && testing.Short() {
-			break
-		}
+	for round := range testenv.Rounds(1, 4) {
 		dir := t.TempDir()
 		b := newWALBed(t, dir, "log.segment.bytes=1048576")
 		id := partition.ID{Topic: b.topic("t", one, 0)}

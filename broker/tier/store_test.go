@@ -16,6 +16,7 @@ import (
 	"weir/broker/tier/object"
 	"weir/config"
 	"weir/controller"
+	"weir/internal/testenv"
 	"weir/protocol"
 	"weir/protocol/record"
 	"weir/testing/testseed"
@@ -191,10 +192,7 @@ func TestDeleteRecords(t *testing.T) {
 
 // Whatever fails, and whenever the broker crashes, no record is lost, and no object stays for ever.
 func TestFaults(t *testing.T) {
-	for seed := range testseed.Range(t, 12) {
-		if seed >= 3 && testing.Short() {
-			break
-		}
+	for seed := range testseed.Range(t, testenv.Rounds(3, 12)) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			t.Parallel()
 			random := rand.New(rand.NewPCG(seed, 1))

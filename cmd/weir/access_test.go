@@ -111,7 +111,7 @@ func TestAccess(t *testing.T) {
 		t.Run(kind.name, func(t *testing.T) {
 			t.Parallel()
 			f := newAccessFixture(t, kind.demands, len(rows), proxyURL)
-			f.checkOthers(shareOf(rows, i, testenv.Rounds(len(kinds), 1)))
+			f.checkOthers(shareOf(rows, i, testenv.IfShort(len(kinds), 1)))
 			// Broker 2 joins late, because a row might read from it before it has the previous row's change.
 			var late []accessRow
 			for _, r := range rows {

@@ -18,6 +18,7 @@ import (
 
 	"weir/broker/brokertest"
 	"weir/internal/steady"
+	"weir/internal/testenv"
 	"weir/internal/testport"
 	"weir/testing/testseed"
 )
@@ -80,10 +81,7 @@ func (r *replaceable) start(environ ...string) *exec.Cmd {
 // without doubling its records. The status pages answer all the time.
 func TestProxyReplaced(t *testing.T) {
 	t.Parallel()
-	times := 10
-	if testing.Short() {
-		times = 3
-	}
+	times := testenv.Rounds(3, 10)
 	seed := testseed.Get(t)
 	b := brokertest.Start(t)
 	prepare(t, b, "orders")

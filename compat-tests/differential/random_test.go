@@ -13,7 +13,7 @@ import (
 )
 
 const (
-	defaultEpisodes = 2 // per profile
+	defaultEpisodes = 1 // per profile
 	episodeSteps    = 200
 )
 

@@ -224,7 +224,7 @@ func TestTornTail(t *testing.T) {
 	after, _ := os.ReadFile(path)
 	s.close()
 	torn := map[string][]byte{}
-	for n := len(before); n < len(after); n += testenv.Rounds(7, 1) {
+	for n := len(before); n < len(after); n += testenv.IfShort(7, 1) {
 		torn[fmt.Sprint("cut at ", n)] = after[:n]
 		zeros := append(bytes.Clone(after[:n]), make([]byte, len(after)-n)...)
 		torn[fmt.Sprint("zeros from ", n)] = zeros

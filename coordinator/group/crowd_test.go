@@ -95,7 +95,7 @@ func joinStreams(m *Machine, id string) (coordinator.Effects, func(any) (int16, 
 // TestManyProtocols lets a member join a classic group with very many protocols, each named twice.
 // If the group compared them with each other, the test would take minutes.
 func TestManyProtocols(t *testing.T) {
-	n := testenv.Rounds(30_000, 300_000)
+	n := testenv.IfShort(30_000, 300_000)
 	m := &classicMember{}
 	for i := range 2 * n {
 		m.protocols = append(m.protocols, classicProtocol{name: fmt.Sprint("protocol-", i%n)})

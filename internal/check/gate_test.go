@@ -76,7 +76,7 @@ func TestGateRunsEverythingOnceAndLintFirst(t *testing.T) {
 func TestGateSelectsSteps(t *testing.T) {
 	enterGate(t)
 	wantText(t, wantRun(t, "", 2, "node", "typo"), `unknown step "typo"`)
-	out := wantRun(t, "node test-serial", 0, "node", "serial", "node")
+	out := wantRun(t, "node test-virtual", 0, "node", "virtual", "node")
 	if strings.Contains(out, "all passed") {
 		t.Errorf("a selection is reported as the whole gate:\n%s", out)
 	}
@@ -85,7 +85,7 @@ func TestGateSelectsSteps(t *testing.T) {
 		t.Errorf("installed %q", provided)
 	}
 	wantRun(t, "java", 0, "java", "--resume", "node")
-	_, err = os.Stat("bin/ci/serial.log")
+	_, err = os.Stat("bin/ci/virtual.log")
 	must(t, err)
 }
 
@@ -98,9 +98,9 @@ func TestGateResumesOnlyTheSameTree(t *testing.T) {
 
 	write(t, "untracked", "1")
 	resume("node")
-	wantRun(t, "test-serial", 0, "serial")
+	wantRun(t, "test-virtual", 0, "virtual")
 	commit(t)
-	wantRun(t, "node", 0, "--resume", "node", "serial") // it installs from the last commit
+	wantRun(t, "node", 0, "--resume", "node", "virtual") // it installs from the last commit
 	write(t, "untracked", "2")
 	resume("node")
 	must(t, os.Remove("untracked"))

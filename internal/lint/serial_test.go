@@ -35,7 +35,7 @@ func serialProblems(t *tree) []string {
 			case *ast.GoStmt:
 				what = "a go statement"
 			case *ast.SelectorExpr:
-				if n.Sel.Name == "Parallel" || n.Sel.Name == "RunParallel" {
+				if slices.Contains([]string{"Parallel", "RunParallel", "Go", "AfterFunc"}, n.Sel.Name) {
 					what = n.Sel.Name
 				}
 			}

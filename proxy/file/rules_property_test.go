@@ -23,6 +23,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
 	"weir/broker/brokertest"
+	"weir/internal/testenv"
 	"weir/internal/testport"
 	"weir/internal/testwait"
 	"weir/proxy"
@@ -36,10 +37,7 @@ import (
 // has opened under earlier rules. Outside of sessions, it receives exactly what the rules show.
 func TestRulesAgainstModel(t *testing.T) {
 	t.Parallel()
-	reloads := 150
-	if testing.Short() {
-		reloads = 50
-	}
+	reloads := testenv.Rounds(50, 150)
 	seed := testseed.Get(t)
 	r := rand.New(rand.NewPCG(seed, 0))
 	w := newWorld(t)

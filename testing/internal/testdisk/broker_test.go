@@ -236,7 +236,7 @@ func (s *single) verify() {
 // A kill leaves names that only the page cache has. The next run must not build on them.
 func TestPowerLossAfterKilledFirstStart(t *testing.T) {
 	withSingle(t, testseed.Get(t), func(t *testing.T, s *single) {
-		for i, killed := 0, true; killed; i += testenv.Rounds(9, 1) {
+		for i, killed := 0, true; killed; i += testenv.IfShort(9, 1) {
 			must(t, s.disk.Wipe())
 			clear(s.values)
 			s.disk.CrashAfter(1+i/2, false, func() {})

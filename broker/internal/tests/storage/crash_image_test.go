@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"weir/broker/internal/testbed"
+	"weir/internal/testenv"
 	"weir/protocol"
 	"weir/testing/testseed"
 	"weir/wal/vfs"
@@ -196,10 +197,7 @@ func (s *story) check(t *testing.T, root string) {
 func TestCrashImages(t *testing.T) {
 	t.Parallel()
 	rnd := rand.New(rand.NewPCG(testseed.Get(t), 1))
-	rounds, images := 3, 2
-	if testing.Short() {
-		rounds, images = 1, 1
-	}
+	rounds, images := testenv.Rounds(1, 3), testenv.Rounds(1, 2)
 	for range rounds {
 		root := t.TempDir()
 		disk := vfs.NewFault(vfs.OS, t.TempDir())

@@ -13,6 +13,7 @@ import (
 
 	"weir/broker"
 	"weir/broker/internal/testbed"
+	"weir/internal/testenv"
 	"weir/internal/testwait"
 	"weir/protocol"
 	"weir/protocol/record"
@@ -158,10 +159,7 @@ func TestVanishedObjects(t *testing.T) {
 		"remote.log.manager.task.retry.backoff.ms=10")...)
 	x := testbed.NewClusterClient(t, c)
 	createTiered(t, x, "t")
-	steps := 40
-	if testing.Short() {
-		steps = 10
-	}
+	steps := testenv.Rounds(10, 40)
 	refusals := 0
 	for range steps {
 		for range rnd.IntN(8) {
