@@ -13,6 +13,43 @@ const readmeAddress = "git.example.com/you/weir"
 // ReleasedCommits are the commits whose data and clusters later versions must continue, oldest first.
 var ReleasedCommits = []string{"0961f29", "332d49b", "42c609d", "a1cfec2", "f1b4504", "0ec3bf5", "cb38d5a"}
 
+// ExtractCommit writes the files of a commit into dir: those that match git's pathspecs, or else all.
+func ExtractCommit(t testing.TB, commit, dir string, pathspecs ...string) {
+	t.Helper()
+	archive := filepath.Join(t.TempDir(), "source.tar")
+	runInRoot(t, append([]string{"git", "archive", "--output", archive, commit}, pathspecs...)...)
+	runInRoot(t, "tar", "-x", "-f", archive, "-C", dir)
+}
+
+// BuildCommit returns the binary of a commit. It stays in bin for later runs.
+func BuildCommit(t testing.TB, commit string) string {
+	t.Helper()
+	root, err := Root()
+	if err != nil {
+		t.Fatal(err)
+	}
+	binary := filepath.Join(root, "bin", "weir-"+commit)
+	if _, err := os.Stat(binary); err != nil {
+		tree := t.TempDir()
+		ExtractCommit(t, commit, tree)
+		runInRoot(t, "go", "build", "-C", tree, "-trimpath", "-buildvcs=false", "-o", binary, "./cmd/weir")
+	}
+	return binary
+}
+
+func runInRoot(t testing.TB, args ...string) {
+	t.Helper()
+	root, err := Root()
+	if err != nil {
+		t.Fatal(err)
+	}
+	cmd := exec.Command(args[0], args[1:]...)
+	cmd.Dir, cmd.Env = root, append(os.Environ(), "CGO_ENABLED=0")
+	if out, err := cmd.CombinedOutput(); err != nil {
+		t.Fatalf("%s: %v\n%s", cmd, err, out)
+	}
+}
+
 // Publish commits the working tree to a new repository, and returns the repository's directory.
 func Publish(t testing.TB, root string) string {
 	t.Helper()

@@ -5,9 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"os"
 	"os/exec"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -40,7 +38,7 @@ func TestRollingUpgrade(t *testing.T) {
 		}
 		for _, quorum := range layouts {
 			t.Run(commit+"/"+string(quorum), func(t *testing.T) {
-				r := newRun(t, buildCommit(t, commit), quorum, false)
+				r := newRun(t, compat.BuildCommit(t, commit), quorum, false)
 				r.underLoad(func(w *workload.Workload) {
 					r.healed("the start", w)
 					upgrade := func(b *node) {
@@ -145,30 +143,4 @@ func (r *run) checkOutOfRange(leader *node) {
 	if _, err := kadm.NewClient(r.admin).DeleteTopic(ctx, topic); err != nil {
 		r.t.Fatal(err)
 	}
-}
-
-// buildCommit returns the binary of a commit. It stays in bin for later runs.
-func buildCommit(t *testing.T, commit string) string {
-	t.Helper()
-	binary, err := filepath.Abs("../../bin/weir-" + commit)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if _, err := os.Stat(binary); err == nil {
-		return binary
-	}
-	tree := t.TempDir()
-	archive := filepath.Join(tree, "source.tar")
-	for _, args := range [][]string{
-		{"git", "-C", "../..", "archive", "--output", archive, commit},
-		{"tar", "-x", "-f", archive, "-C", tree},
-		{"go", "build", "-C", tree, "-trimpath", "-buildvcs=false", "-o", binary, "./cmd/weir"},
-	} {
-		cmd := exec.Command(args[0], args[1:]...)
-		cmd.Env = append(os.Environ(), "CGO_ENABLED=0")
-		if out, err := cmd.CombinedOutput(); err != nil {
-			t.Fatalf("%s: %v\n%s", cmd, err, out)
-		}
-	}
-	return binary
 }
