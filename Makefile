@@ -40,18 +40,9 @@ SERIAL := broker/partition broker/share/inflight config controller coordinator/g
   proxy/ports registry/avro registry/jsonschema registry/protobuf registry/readable registry/schema registry/state \
   registry/validate security/acl security/keystore sim
 
-# Lists the packages in which -short leaves out more than repetitions. internal/lint checks that the
-# pattern has every helper that asks for -short.
-SHORTENING := testing\.Short|testenv\.IfShort|testbed\.Long|testbed\.Main|vfstest\.Main
-SHORTENED   = grep -lE '$(SHORTENING)' $$($(PACKAGES) | sed '/internal.lint$$/d; s|^weir|.|; s|$$|/*_test.go|') | \
-  xargs -n 1 dirname | sort -u
-
-# Tests that measure memory, and long tests with a single goroutine, skip under the race detector,
-# which multiplies memory and time. These commands list them, each between ^ and $$, and their
-# packages, so that make test-long can run them a second time.
-UNRACED_FILES := grep -rlE --include='*_test.go' 'if .*RaceEnabled' .
-UNRACED    := $(UNRACED_FILES) | xargs awk '/^func /{split($$2, name, "(")} /if .*RaceEnabled/{print "^" name[1] "$$"}' | sort -u
-UNRACED_IN := $(UNRACED_FILES) | xargs dirname | sort -u
+# A test that uses one of these names leaves out more than repetitions with -short, or under the race
+# detector, which multiplies memory and time. internal/lint checks that no helper is missing.
+SHORTENING := testing\.Short|testenv\.IfShort|testenv\.RaceEnabled|testbed\.Long|testbed\.Main|vfstest\.Main
 
 .PHONY: help build install run check test stress test-long test-race test-serial test-skipped test-virtual test-clients test-roundtrip test-reset test-differential test-faults soak compat bench image arm64 platforms cross-vet dist fuzz gofmt golangci vet lint alerts kubernetes clean
 
@@ -125,13 +116,11 @@ test:
 stress:
 	@GO='$(GO)' ROUNDS='$(ROUNDS)' .ci/stress $$($(PACKAGES))
 
-test-long: test-race test-serial test-virtual test-clients
+test-long: test-race test-serial test-skipped test-virtual test-clients
 	@$(call say,all passed)
 
 # The race detector needs a C compiler that can link, so that is what is tried. By default, each
-# program with the detector sleeps for a second before it exits. The tests that run without the
-# detector measure memory: one package at a time, for a busy machine collects garbage later.
-# With SHORT=-short, as in the merge gate, make test and make test-skipped run those.
+# program with the detector sleeps for a second before it exits. The merge gate sets SHORT=-short.
 test-race:
 	@race=; \
 	if [ "$(RACE)" != off ]; then \
@@ -143,9 +132,6 @@ test-race:
 	if [ -n "$$race" ]; then \
 	  $(call say,packages with goroutines under the race detector); \
 	  CGO_ENABLED=1 GORACE=atexit_sleep_ms=0 $(GO) test -vet=off -race $(SHORT) -timeout 30m "$$@"; \
-	  [ -z '$(SHORT)' ] || exit 0; \
-	  $(call say,tests of memory and long tests with one goroutine); \
-	  $(GO) test -vet=off -p 1 -timeout 30m -run "$$($(UNRACED) | paste -sd '|' -)" $$($(UNRACED_IN)); \
 	else \
 	  $(call say,packages with goroutines: RACE=off or no C compiler); \
 	  $(GO) test -vet=off $(SHORT) -timeout 30m "$$@"; \
@@ -155,10 +141,10 @@ test-serial:
 	@$(call say,packages without goroutines)
 	$(GO) test -vet=off -timeout 30m $(SERIAL:%=./%)
 
-# Completes make test: every test and case that -short skips, but no further seeds or repetitions.
+# Some of these tests measure memory, and a busy machine collects garbage later, so one package runs at a time.
 test-skipped:
-	@$(call say,packages whose tests -short skips)
-	packages=$$($(SHORTENED)) && [ -n "$$packages" ] && TEST_ROUNDS=few $(GO) test -vet=off -p 1 -timeout 30m $$packages
+	@$(call say,tests that are shortened by -short or the race detector)
+	@selection=$$(GO='$(GO)' $(GO) run ./internal/check -using '$(SHORTENING)') && $(GO) test -vet=off -p 1 -timeout 30m $$selection
 
 # The tag makes franz-go's locks work in virtual time.
 test-virtual:

@@ -5,7 +5,8 @@
 // It does not test the packages that merely import a changed one: that would be most of make test
 // after most changes. Its last lines say what it has left out.
 //
-// changes.go finds the packages, tests.go finds the tests, and repeat.go repeats them.
+// changes.go finds the packages, tests.go finds the tests, and repeat.go repeats them. With -using,
+// it only selects tests for make test-skipped: see using.go.
 package main
 
 import (
@@ -37,8 +38,17 @@ func main() {
 	flag.StringVar(&c.base, "base", "", "the commit to compare with (default: where HEAD left origin/main, or else main)")
 	flag.IntVar(&c.rounds, "rounds", 20, "how often to repeat new and changed tests")
 	flag.DurationVar(&c.budget, "time", 2*time.Minute, "the time after which no further round starts")
+	using := flag.String("using", "", "only print the arguments of go test for the tests whose code matches this pattern")
 	flag.Parse()
-	if err := c.run(); err != nil {
+	run := c.run
+	if *using != "" {
+		run = func() error {
+			args, err := selectUsing(*using)
+			c.printf("%s\n", strings.Join(args, " "))
+			return err
+		}
+	}
+	if err := run(); err != nil {
 		fmt.Fprintln(os.Stderr, "check:", err)
 		os.Exit(1)
 	}

@@ -9,8 +9,8 @@ import (
 
 var shorteningPattern = regexp.MustCompile(`(?m)^SHORTENING\s*:= (.*)$`)
 
-// shortProblems finds the helpers that ask for -short, but that the Makefile's pattern lacks. The merge
-// gate would never run what they skip.
+// shortProblems finds the helpers that ask for -short or the race detector, but that the Makefile's
+// pattern lacks. The merge gate would never run what they skip.
 func shortProblems(t *tree) []string {
 	m := shorteningPattern.FindSubmatch(t.texts["Makefile"])
 	if m == nil {
@@ -31,7 +31,7 @@ func shortProblems(t *tree) []string {
 			ast.Inspect(fn, func(n ast.Node) bool {
 				if s, ok := n.(*ast.SelectorExpr); ok {
 					if p, ok := s.X.(*ast.Ident); ok && shortening.MatchString(p.Name+"."+s.Sel.Name) {
-						out = append(out, t.at(n.Pos())+": func "+fn.Name.Name+" depends on -short: add it to SHORTENING in the Makefile")
+						out = append(out, t.at(n.Pos())+": func "+fn.Name.Name+" shortens tests: add it to SHORTENING in the Makefile")
 					}
 				}
 				return true
@@ -48,5 +48,5 @@ func TestShortCanFail(t *testing.T) {
 		"Makefile", `SHORTENING := testing\.Short|a\.Long`,
 		"a/a.go", "package a\nfunc Long() { testing.Short() }\n",
 		"b/b.go", "package b\nfunc Main() { a.Long() }\n",
-	)), "b/b.go:2: func Main depends on -short")
+	)), "b/b.go:2: func Main shortens tests")
 }

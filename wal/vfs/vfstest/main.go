@@ -6,14 +6,16 @@ import (
 	"flag"
 	"testing"
 
+	"weir/internal/testenv"
 	"weir/wal/vfs"
 )
 
 // Main is the TestMain of packages that change files. Short tests run under the rules of Windows
-// (see vfs.WindowsRules), and long tests under the rules of this system. It returns the exit code.
+// (see vfs.WindowsRules), and long tests and those with the race detector under the rules of this
+// system. It returns the exit code.
 func Main(m *testing.M) int {
 	flag.Parse()
-	if testing.Short() {
+	if testing.Short() && !testenv.RaceEnabled {
 		vfs.UseWindowsRules()
 	}
 	return m.Run()
