@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"weir/broker/partition"
+	"weir/internal/testenv"
 	"weir/protocol"
 	"weir/protocol/record"
 	"weir/wal/vfs"
@@ -101,7 +102,7 @@ func BenchmarkLookup(b *testing.B) {
 // TestAllocations checks that the number of allocations in Append and Read does not depend on the
 // number of records.
 func TestAllocations(t *testing.T) {
-	if testing.Short() {
+	if testing.Short() && !testenv.RaceEnabled { // as in vfstest.Main
 		vfs.UseSystemRules()
 		defer vfs.UseWindowsRules()
 	}
