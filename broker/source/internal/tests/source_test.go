@@ -112,7 +112,7 @@ func testCluster(t *testing.T, release string) {
 		t.Errorf("settings %v, denied %v, %v", got, denied, err)
 	}
 	groups, err := c.Groups(t.Context())
-	offset := Committed{TopicPartition{"orders", 1}, 7, -1, "m"}
+	offset := Committed{TopicPartition: TopicPartition{Topic: "orders", Partition: 1}, Offset: 7, LeaderEpoch: -1, Metadata: "m"}
 	if err != nil || len(groups) != 2 || groups[1].ID != "b" ||
 		!slices.Equal(groups[1].Offsets, []Committed{offset}) {
 		t.Errorf("groups %v, %v", groups, err)
@@ -122,7 +122,7 @@ func testCluster(t *testing.T, release string) {
 
 func testOffsets(t *testing.T, c *Client) {
 	t.Helper()
-	all := []TopicPartition{{"orders", 0}, {"orders", 1}, {"orders", 2}, {"none", 0}}
+	all := []TopicPartition{{Topic: "orders", Partition: 0}, {Topic: "orders", Partition: 1}, {Topic: "orders", Partition: 2}, {Topic: "none", Partition: 0}}
 	for _, x := range []struct {
 		name string
 		find func(context.Context, []TopicPartition) ([]partition.OffsetResult, error)
@@ -156,7 +156,7 @@ func TestEpochsAfterElections(t *testing.T) {
 	}
 	testwait.For(t, cluster.Wait)
 	c, _ := newClient(t, cluster.Addrs()...)
-	p := TopicPartition{"t", 0}
+	p := TopicPartition{Topic: "t", Partition: 0}
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	defer cancel()
 	want := []partition.EpochStart{}
@@ -190,11 +190,11 @@ func TestEpochsAfterElections(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	got, err := c.Epochs(t.Context(), []EpochsOf{{p, l.Epoch, 0}})
+	got, err := c.Epochs(t.Context(), []EpochsOf{{TopicPartition: p, Current: l.Epoch, First: 0}})
 	if err != nil || len(got[0]) < 3 || !slices.Equal(got[0][:3], want) {
 		t.Errorf("got %v, %v, want %v", got, err, want)
 	}
-	got, err = c.Epochs(t.Context(), []EpochsOf{{p, l.Epoch, 3}})
+	got, err = c.Epochs(t.Context(), []EpochsOf{{TopicPartition: p, Current: l.Epoch, First: 3}})
 	want = []partition.EpochStart{{Epoch: want[1].Epoch, Start: 3}, want[2]}
 	if err != nil || len(got[0]) < 2 || !slices.Equal(got[0][:2], want) {
 		t.Errorf("from offset 3: got %v, %v, want %v", got, err, want)
@@ -246,7 +246,7 @@ func TestFetch(t *testing.T) {
 		q := FetchRequest{MaxWait: 100 * time.Millisecond, MinBytes: 1, MaxBytes: 1 << 20,
 			Session: mode.session}
 		for _, topic := range cluster.Topics {
-			ends := []TopicPartition{{topic.Name, 0}, {topic.Name, 1}, {topic.Name, 2}}
+			ends := []TopicPartition{{Topic: topic.Name, Partition: 0}, {Topic: topic.Name, Partition: 1}, {Topic: topic.Name, Partition: 2}}
 			offsets, err := c.Ends(t.Context(), ends)
 			if err != nil {
 				t.Fatal(err)
@@ -265,7 +265,7 @@ func TestFetch(t *testing.T) {
 		for round := range 3 {
 			produce(t, client, "a", 1, 5)
 			produce(t, client, "b", int32(round), 5)
-			want := map[TopicPartition]int{{"a", 1}: 1, {"b", int32(round)}: 1}
+			want := map[TopicPartition]int{{Topic: "a", Partition: 1}: 1, {Topic: "b", Partition: int32(round)}: 1}
 			if got := fetchAll(t, f, &q, 2); !maps.Equal(got, want) {
 				t.Errorf("%v, round %d: got %v, want %v", mode, round, got, want)
 			}
@@ -277,7 +277,7 @@ func TestFetch(t *testing.T) {
 		}
 		produce(t, client, "a", 0, 5)
 		produce(t, client, "a", 2, 5)
-		if got := fetchAll(t, f, &q, 1); !maps.Equal(got, map[TopicPartition]int{{"a", 2}: 1}) {
+		if got := fetchAll(t, f, &q, 1); !maps.Equal(got, map[TopicPartition]int{{Topic: "a", Partition: 2}: 1}) {
 			t.Errorf("%v: got %v after a partition was removed", mode, got)
 		}
 	}
@@ -304,7 +304,7 @@ func TestFetchAborted(t *testing.T) {
 	c, cluster := newClient(t, b.Addr())
 	i := slices.IndexFunc(cluster.Topics, func(t Topic) bool { return t.Name == "t" })
 	for end := int64(0); end < 9; { // the last transaction is complete soon after its end
-		ends, err := c.StableEnds(t.Context(), []TopicPartition{{"t", 0}})
+		ends, err := c.StableEnds(t.Context(), []TopicPartition{{Topic: "t", Partition: 0}})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -314,7 +314,7 @@ func TestFetchAborted(t *testing.T) {
 	defer f.Close()
 	for offset, want := range map[int64]int{0: 1, 4: 1, 5: 1, 6: 0} {
 		q := FetchRequest{MaxBytes: 1 << 20, Committed: true, Wants: []Want{{
-			TopicPartition: TopicPartition{"t", 0}, Offset: offset, MaxBytes: 1 << 20, LeaderEpoch: -1,
+			TopicPartition: TopicPartition{Topic: "t", Partition: 0}, Offset: offset, MaxBytes: 1 << 20, LeaderEpoch: -1,
 			LastEpoch: -1,
 		}}}
 		err := f.Fetch(t.Context(), &q, func(p *Fetched) {
@@ -353,7 +353,7 @@ func TestTopicCreatedAgain(t *testing.T) {
 	f := c.NewFetcher(old.Partitions[0].Broker)
 	defer f.Close()
 	q := FetchRequest{MaxBytes: 1 << 20, Wants: []Want{{
-		TopicPartition: TopicPartition{"t", 0}, ID: old.ID, MaxBytes: 1 << 20, LeaderEpoch: -1,
+		TopicPartition: TopicPartition{Topic: "t", Partition: 0}, ID: old.ID, MaxBytes: 1 << 20, LeaderEpoch: -1,
 		LastEpoch: -1,
 	}}}
 	code := protocol.None
