@@ -29,7 +29,7 @@ GOLANGCI  ?= $(GO) run github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2
 # of this machine, and the tests that build a copy of the tree share the build cache.
 export CGO_ENABLED := 0
 export GOFLAGS += -trimpath
-# With fewer garbage collections, the compiler needs a quarter less CPU time. The limit lets four
+# With fewer garbage collections, the compiler needs less CPU time. The limit lets four
 # compilers run in 4 GiB. -toolexec affects neither the tests' environment nor the keys of the build cache.
 export GOFLAGS += '-toolexec=env GOGC=400 GOMEMLIMIT=700MiB'
 
