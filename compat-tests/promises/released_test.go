@@ -73,7 +73,7 @@ func TestReleasedTests(t *testing.T) {
 			cmd := exec.CommandContext(t.Context(), "bash", "-c", suite.script)
 			cmd.Dir, cmd.SysProcAttr = filepath.Join(tree, suite.dir), compat.DieWithParent()
 			cmd.Env = append(os.Environ(), "WEIR_BINARY="+binary, "CGO_ENABLED=0", "GOFLAGS="+os.Getenv("GOFLAGS")+" -trimpath",
-				"CARGO_TARGET_DIR="+filepath.Join(root, "testing/rust/target")) // librdkafka takes minutes to compile
+				"CARGO_TARGET_DIR="+filepath.Join(root, "bin/promises-rust")) // librdkafka takes minutes to compile
 			out, err := cmd.CombinedOutput()
 
 			results := suite.result.FindAllStringSubmatch(string(out), -1)
