@@ -72,9 +72,11 @@ func (m *streamsMember) take(r streamsResponse) {
 	}
 }
 
-// settled sends heartbeats of all members until the group is stable.
+// settled sends heartbeats of all members until the group is stable. Coordinators learn about a new
+// topic with a delay, and a member that joins before that gets its tasks with another epoch.
 func (s *session) settled(members ...*streamsMember) {
 	s.t.Helper()
+	s.awaitMetadata()
 	s.until(func() bool {
 		for _, m := range members {
 			r := s.quiet(1, m.heartbeat()).(streamsResponse)
@@ -185,6 +187,7 @@ var streamsScripts = []script{
 		s.create("a", 2)
 		one, stranger := s.streams("g", 1, s.reading("0", "a")), s.streams("g", 2)
 		s.coordinate(one.group)
+		s.awaitMetadata()
 		s.ask("of an unknown group", v, one.described(0))
 		first, again := s.ask("joining", 1, one.heartbeat()), s.ask("joining again", 1, one.heartbeat())
 		if first == nil || again == nil {

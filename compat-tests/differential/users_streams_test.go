@@ -7,6 +7,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
+// withStreamsTopics creates a topic of each class, and waits until the coordinators know them.
+func withStreamsTopics(s *session) {
+	topics("a")(s)
+	s.awaitMetadata()
+}
+
 // withStreams creates a streams group of each class that reads a topic that everybody may read, and
 // groups of the class "all" that each read a topic of another class.
 func withStreams(s *session) {
@@ -21,7 +27,7 @@ func withStreams(s *session) {
 
 // streamsUsers are about streams groups (KIP-1071).
 var streamsUsers = []userScript{
-	{name: "heartbeats of streams", key: 88, versions: []int16{0, 1}, setUp: topics("a"), fresh: true, run: func(s *session, v int16) {
+	{name: "heartbeats of streams", key: 88, versions: []int16{0, 1}, setUp: withStreamsTopics, fresh: true, run: func(s *session, v int16) {
 		s.eachGroup(v, func(group string) kmsg.Request {
 			m := s.streams("", 1, s.reading("0", "all/a"))
 			m.group = group
