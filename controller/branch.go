@@ -177,26 +177,3 @@ func settingRecords(topic string, settings map[string]string) []Record {
 	}
 	return records
 }
-
-// The first producer id of a branch is a multiple of branchProducerIDs. Other clusters begin at 0
-// and never reach it. The multiple is random, because the other cluster can be a branch itself. It
-// is small enough for all ids to be exact in JavaScript.
-const (
-	branchProducerIDs      = 1 << 32
-	maxBranchProducerRange = 1 << 20
-)
-
-// SkipProducerIDs returns a record after which no new producer id is one of a cluster that began at
-// 0 and whose last id is not known.
-func SkipProducerIDs() Record {
-	return &ProducerIDsRecord{BrokerID: -1, BrokerEpoch: -1, NextProducerID: branchProducerIDs}
-}
-
-// separateProducerIDs returns a record after which no new producer id is one of the other cluster.
-func separateProducerIDs(in Input) []Record {
-	if in.Image.nextProducerID >= branchProducerIDs {
-		return nil // after a reset
-	}
-	first := (1 + int64(in.Rand.Uint64()%maxBranchProducerRange)) * branchProducerIDs
-	return []Record{&ProducerIDsRecord{BrokerID: -1, BrokerEpoch: -1, NextProducerID: first}}
-}

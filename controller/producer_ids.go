@@ -11,18 +11,43 @@ import (
 // producerIDBlock is the number of producer ids that a broker gets at once (KIP-730).
 const producerIDBlock = 1000
 
-// A running producer keeps its id when another broker takes over the data. If that broker gives the
-// id to a second producer, it drops the records of one as duplicates of the other. Whenever data
-// moves between Kafka and Weir, the old directory can be started again, and so the two must not
-// share a counter:
+// A running producer keeps its id when its cluster is replaced, or another broker takes over the data.
+// If that broker gives the id to a second producer, it drops the records of one as duplicates of the
+// other. So no two clusters may share a counter:
 //
-//   - Ids come in ranges of branchProducerIDs. Whoever takes over continues in the next range.
+//   - Ids come in ranges of branchProducerIDs. Kafka and earlier versions of Weir never leave the first.
+//   - A new cluster begins in a random one of the next firstProducerRanges. That leaves as many again
+//     below 2^53, where ids are exact in JavaScript.
+//   - Whoever takes over data continues in the next range, because the old directory can be started again.
 //   - Weir on Kafka's data uses the upper half of that range, and Kafka on an export the lower half.
 //   - The first id within the half varies, because the same data can be taken over twice.
 const (
-	producerIDHalf   = branchProducerIDs / 2
-	producerIDStarts = producerIDHalf / 2 / producerIDBlock // the last one leaves 2^30 ids
+	branchProducerIDs   = 1 << 32
+	firstProducerRanges = 1 << 20
+	producerIDHalf      = branchProducerIDs / 2
+	producerIDStarts    = producerIDHalf / 2 / producerIDBlock // the last one leaves 2^30 ids
 )
+
+// firstProducerIDs returns the record with which a cluster leaves the first range for a random one.
+func firstProducerIDs(in Input) *ProducerIDsRecord {
+	ranges := int64(in.Rand.Uint64() % firstProducerRanges)
+	return skipToNextRange(in.Image, ranges*branchProducerIDs+producerIDHalf, in.Rand.Uint64())
+}
+
+// separateProducerIDs returns a record after which no new producer id is one of the cluster whose
+// records a branch or a follower gets. Outside the first range, the ids are already apart.
+func separateProducerIDs(in Input) []Record {
+	if in.Image.nextProducerID >= branchProducerIDs {
+		return nil
+	}
+	return []Record{firstProducerIDs(in)}
+}
+
+// SkipProducerIDs returns a record after which no new producer id is one of a cluster that began at
+// 0 and whose last id is not known.
+func SkipProducerIDs() Record {
+	return &ProducerIDsRecord{BrokerID: -1, BrokerEpoch: -1, NextProducerID: branchProducerIDs}
+}
 
 // ProducerIDsAfterKafka returns the record with which Weir continues Kafka's metadata m.
 func ProducerIDsAfterKafka(m *Image, random uint64) *ProducerIDsRecord {
@@ -48,6 +73,10 @@ func skipToNextRange(m *Image, half int64, random uint64) *ProducerIDsRecord {
 }
 
 // allocateProducerIDs handles AllocateProducerIds. It never returns the same id twice.
+//
+// Differs from Kafka:
+//   - a new cluster's producer ids begin at a random number below 2^53. Kafka's begin at 0, so it can drop
+//     records as duplicates if producers keep running while the cluster is replaced.
 func (c *Controller) allocateProducerIDs(
 	in Input, q *kmsg.AllocateProducerIDsRequest,
 ) (kmsg.Response, []Record) {
@@ -60,6 +89,8 @@ func (c *Controller) allocateProducerIDs(
 	if c.cfg.ContinuesKafka && first%branchProducerIDs < producerIDHalf {
 		// Earlier versions of Weir continued Kafka's counter.
 		first = ProducerIDsAfterKafka(in.Image, in.Rand.Uint64()).NextProducerID
+	} else if first == 0 {
+		first = firstProducerIDs(in).NextProducerID
 	}
 	if first > math.MaxInt64-producerIDBlock {
 		r.ErrorCode = int16(protocol.UnknownServerError)

@@ -58,11 +58,15 @@ func TestLikeKafka(t *testing.T) {
 	}
 	want := strings.Split(strings.TrimSuffix(string(golden), "\n"), "\n")
 	w := oneBroker(t)
-	at, wrong := 0, 0
+	at, wrong, firstID := 0, 0, int64(0)
 	// Kafka sets this when it finalizes eligible.leader.replicas.version.
 	w.set(controller.BrokerConfig, "", "min.insync.replicas", "1")
 	script(func(name string, v int16, req kmsg.Request) kmsg.Response {
 		resp := w.send(v, req)
+		if r, ok := resp.(*kmsg.InitProducerIDResponse); ok && r.ErrorCode == 0 { // Kafka's ids begin at 0
+			firstID = cmp.Or(firstID, r.ProducerID)
+			r.ProducerID -= firstID
+		}
 		if at >= len(want) {
 			t.Fatalf("%s: the golden file has no response for this step", name)
 		}

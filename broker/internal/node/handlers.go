@@ -93,7 +93,7 @@ func (sv *serving) serveClients(isBroker bool) {
 }
 
 // prepareProducerIDs returns a subscriber that requests the first block of producer ids as soon as
-// any broker has one. The first producer of a cluster thus gets the id 0, as in Kafka.
+// any broker has one. A cluster without idempotent producers thus allocates none.
 func prepareProducerIDs(s *api.Server) raft.Subscriber {
 	var once sync.Once
 	return func(_, img *controller.Image, _ *controller.Delta) {

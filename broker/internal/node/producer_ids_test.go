@@ -9,10 +9,10 @@ import (
 	"weir/broker"
 )
 
-// TestFirstProducerID checks that the first producer of a cluster gets the id 0 from every broker,
-// as in Kafka, and that no broker has taken a block before.
+// TestFirstProducerID checks that the first producers of new clusters get different ids, from every broker.
 func TestFirstProducerID(t *testing.T) {
 	t.Parallel()
+	seen := map[int64]bool{}
 	for id := int32(1); id <= 3; id++ {
 		c, ctx := ownCluster(t, 3, broker.Config{})
 		client, err := kgo.NewClient(kgo.SeedBrokers(c.Addrs()...))
@@ -24,8 +24,10 @@ func TestFirstProducerID(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if r := resp.(*kmsg.InitProducerIDResponse); r.ErrorCode != 0 || r.ProducerID != 0 {
+		r := resp.(*kmsg.InitProducerIDResponse)
+		if r.ErrorCode != 0 || r.ProducerID < 1<<32 || r.ProducerID >= 1<<53 || seen[r.ProducerID] {
 			t.Errorf("broker %d: error code %d, producer id %d", id, r.ErrorCode, r.ProducerID)
 		}
+		seen[r.ProducerID] = true
 	}
 }
