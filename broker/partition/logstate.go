@@ -48,10 +48,13 @@ func (h *hardState) rebuild() error {
 		h.clear()
 		max = at - 1
 	}
+	// An earlier gap stays, for the producers that rebuildAfterTruncation keeps.
+	h.producers.next, h.producers.gapEnd = from, min(h.producers.gapEnd, end)
 	replayed, err := h.replayFrom(from)
 	if err != nil {
 		return err
 	}
+	h.producers.skipTo(end)
 	h.epochs.truncateFromEnd(end)
 	h.epochs.truncateFromStart(start)
 	h.unsaved = replayed

@@ -50,6 +50,11 @@ type limitState struct {
 	hasRejected bool
 	isLive      bool // the batches that are being appended are not replayed
 	isCompacted bool // the log may be compacted; set for checkBatch
+	// mayHaveRemoved is set if a producer was removed, or the state is from a snapshot, which does not say.
+	mayHaveRemoved bool
+	// next is the offset after the batches that were applied, and gapEnd the one after the last that were
+	// missing among them. Compaction of batches that are already applied leaves no such gap.
+	next, gapEnd int64
 	// previous has the producers from before a rebuild that is in progress.
 	previous map[int64]*producer
 }
@@ -129,6 +134,7 @@ func (t *producers) remove(isExpired func(*producer) bool) {
 		}
 	}
 	if t.limit != nil && len(t.byID) < before {
+		t.mayHaveRemoved = true
 		t.removed += before - len(t.byID)
 		t.byID = shrink(t.byID)
 	}
@@ -221,13 +227,26 @@ func (t *producers) admit(b record.Batch) bool {
 	return false
 }
 
+// skipTo records that the log has no batch between those that were applied and an offset.
+func (t *producers) skipTo(offset int64) {
+	if offset > t.next {
+		t.next, t.gapEnd = offset, offset
+	}
+}
+
+// hasAllBatches reports whether it is known that p has written nothing after its last known batch.
+func (t *producers) hasAllBatches(p *producer) bool {
+	return !p.isUnproven && (t.gapEnd == 0 || p.lastOffset() >= t.gapEnd)
+}
+
 // mayBeOutdated reports whether b may follow batches that are missing in the state of p. Compaction keeps
 // the last batch only of known producers, so a replay can bring back an expired one with an earlier batch.
 //
 // Differs from Kafka:
-//   - under a memory limit, a producer that a replica knows only from replaying a compacted log may skip
-//     sequence numbers once, after a retry. One that it knows only from transaction markers may continue
-//     with any sequence number. Both may have expired early.
-func (p *producer) mayBeOutdated(b record.Batch) bool {
-	return p.isReplayed && (b.ProducerEpoch() > p.epoch || b.BaseSequence() > p.lastSeq())
+//   - under a memory limit, a producer may skip sequence numbers once, after a retry, if a replica has
+//     replayed or copied a log that was compacted after the producer's last batch, or has its state from an
+//     earlier version. A producer that a replica knows only from transaction markers may continue with any
+//     sequence number, after a restart or once others have expired. Both may have expired early.
+func (t *producers) mayBeOutdated(p *producer, b record.Batch) bool {
+	return p.isReplayed && !t.hasAllBatches(p) && (b.ProducerEpoch() > p.epoch || b.BaseSequence() > p.lastSeq())
 }

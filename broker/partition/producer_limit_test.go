@@ -120,6 +120,9 @@ func TestLongestIdleProducersExpireFirst(t *testing.T) {
 
 func TestLimitRejectsOnlyNewProducers(t *testing.T) {
 	l := loadLimited(t, &memlog.Log{}, 1, 10).lead()
+	l.send(7, 0, protocol.None)
+	l.nowMs += MinProducerIdleMs
+	l.expireIdle(1)
 	l.send(1, 0, protocol.None)
 	for id := range int64(100) {
 		if r := l.append(idempotentAt(0, 2+id, int32(id%2)), AppendRequest{}); r.Code != protocol.NotEnoughReplicas || !r.TooManyProducers {
@@ -139,7 +142,7 @@ func TestLimitRejectsOnlyNewProducers(t *testing.T) {
 			t.Errorf("%s: %v", name, r.Code)
 		}
 	}
-	// The producer may have expired before its marker.
+	// The producer has expired before its marker.
 	l.sendInTxn(7, 5, protocol.NotLeaderOrFollower)
 	l.sendInTxn(7, 5, protocol.None)
 }
@@ -235,18 +238,67 @@ func TestExpiredProducersDoNotReturnWithLoad(t *testing.T) {
 	loadLimited(t, log.Clone(), 10, 10).wantIDs("after a restart", 2)
 }
 
-// The producer has expired, and compaction has then removed its batches with the sequence numbers 1 to 4.
+// A gap in the sequence numbers is accepted only if the producer may have expired, and compaction may
+// then have removed its batches with the sequence numbers 1 to 4.
 func TestExpiredProducerReturnsToCompactedLog(t *testing.T) {
-	for isCompacted, codes := range map[bool][2]protocol.Code{
-		true:  {protocol.NotLeaderOrFollower, protocol.None},
-		false: {protocol.OutOfOrderSequenceNumber, protocol.OutOfOrderSequenceNumber},
+	for name, x := range map[string]struct {
+		own, other           int64 // the offsets of the producer's batch and of another's
+		isCompacted, isOlder bool
+		isLenient            bool
+	}{
+		"compacted after its batch":  {own: 0, other: 5, isCompacted: true, isLenient: true},
+		"compacted before its batch": {own: 5, other: 0, isCompacted: true},
+		"nothing was removed":        {own: 0, other: 1, isCompacted: true},
+		"an earlier version's state": {own: 0, other: 1, isCompacted: true, isOlder: true, isLenient: true},
+		"not a compacted topic":      {own: 0, other: 5},
 	} {
+		for _, how := range []string{"copied", "replayed", "from a snapshot", "from a second snapshot"} {
+			t.Run(name+"/"+how, func(t *testing.T) {
+				log := &memlog.Log{}
+				l := loadLimited(t, log, 10, 10)
+				batches := []record.Batch{idempotentAt(x.own, 7, 0), idempotentAt(x.other, 8, 0)}
+				if x.other < x.own {
+					slices.Reverse(batches)
+				}
+				replicate(t, l.Partition, 6, 6, batches...)
+				l.producers.byID[7].isUnproven = x.isOlder
+				if how == "replayed" && !x.isOlder {
+					l = loadLimited(t, log.Clone(), 10, 10)
+				}
+				for range map[string]int{"from a snapshot": 1, "from a second snapshot": 2}[how] {
+					if err := l.ReplaceSnapshot(); err != nil {
+						t.Fatal(err)
+					}
+					log = log.Clone()
+					l = loadLimited(t, log, 10, 10)
+				}
+				l.topic.CleanupCompact = x.isCompacted
+				if l.lead(); x.isLenient {
+					l.send(7, 5, protocol.NotLeaderOrFollower)
+					l.send(7, 5, protocol.None)
+				} else {
+					l.send(7, 5, protocol.OutOfOrderSequenceNumber)
+					l.send(7, 5, protocol.OutOfOrderSequenceNumber)
+					l.send(7, 1, protocol.None)
+				}
+				l.send(7, 9, protocol.OutOfOrderSequenceNumber)
+			})
+		}
+	}
+}
+
+// A producer that is known only from a marker begins at 0, unless its state can have been removed.
+func TestMarkerOfExpiredProducer(t *testing.T) {
+	for hasExpired, want := range map[bool]protocol.Code{true: protocol.None, false: protocol.OutOfOrderSequenceNumber} {
 		l := loadLimited(t, &memlog.Log{}, 10, 10)
-		l.topic.CleanupCompact = isCompacted
-		replicate(t, l.Partition, 1, 1, idempotentAt(0, 7, 0))
-		l.lead().send(7, 5, codes[0])
-		l.send(7, 5, codes[1])
-		l.send(7, 9, protocol.OutOfOrderSequenceNumber)
+		replicate(t, l.Partition, 1, 1, idempotentAt(0, 8, 0))
+		if l.nowMs += MinProducerIdleMs; hasExpired {
+			l.expireIdle(10)
+		}
+		marker := record.Marker(record.ControlCommit, 7, 0, 0, 1)
+		record.Assign(marker, 1, 0)
+		replicate(t, l.Partition, 2, 2, marker)
+		l.lead().send(7, 5, want)
 	}
 }
 

@@ -34,6 +34,7 @@ func (b *seqBatch) baseOffset() int64 { return b.lastOffset - int64(b.delta) }
 type producer struct {
 	id               int64
 	epoch            int16 // -1 if unknown
+	isUnproven       bool  // from a snapshot that does not say that hasAllBatches is true
 	coordinatorEpoch int32 // of the newest transaction marker; -1 without one
 	timestampMs      int64 // of the newest batch; determines expiration
 	txnFirst         int64 // first offset of the ongoing transaction; -1 without one
@@ -83,7 +84,7 @@ func (p *producer) addBatch(b seqBatch) {
 		p.batchCount--
 	}
 	p.batchCount++
-	p.onlyMarkers = false
+	p.onlyMarkers, p.isUnproven = false, false
 	*p.batchAt(int(p.batchCount) - 1) = b
 }
 
@@ -131,6 +132,7 @@ type rejectedBatch struct {
 func (t *producers) clear() {
 	t.byID = nil
 	t.replayed = 0
+	t.next, t.mayHaveRemoved = 0, false
 	t.oldest = nil
 	t.newest = nil
 	t.lastAborted = -1
@@ -143,6 +145,8 @@ func (t *producers) clear() {
 // It reads only the header, and the record of a control batch. If the batch aborts a transaction,
 // replayBatch returns the transaction and sets aborted.
 func (t *producers) replayBatch(b record.Batch) (txn record.AbortedTxn, aborted bool) {
+	t.skipTo(b.BaseOffset())
+	t.next = b.NextOffset()
 	id := b.ProducerID()
 	if id < 0 {
 		return txn, false
@@ -226,7 +230,7 @@ func (t *producers) checkBatch(b record.Batch, g Guard, log Range) (dup *seqBatc
 	if p == nil && !t.admit(b) {
 		return nil, errTooManyProducers
 	}
-	lacksRecords := log.From > 0 || len(t.holes) > 0 || t.limit != nil
+	lacksRecords := log.From > 0 || len(t.holes) > 0 || t.limit != nil && (t.mayHaveRemoved || t.gapEnd > 0)
 	if p == nil || p.epoch < 0 || p.onlyMarkers && epoch == p.epoch && lacksRecords {
 		// Epoch -1 is valid for an unknown producer.
 		if epoch < -1 {
@@ -238,7 +242,7 @@ func (t *producers) checkBatch(b record.Batch, g Guard, log Range) (dup *seqBatc
 		return nil, protocol.None
 	}
 	if epoch > p.epoch && first != 0 || epoch == p.epoch && !isNextSequence(p.lastSeq(), first) {
-		if t.isCompacted && p.mayBeOutdated(b) {
+		if t.isCompacted && t.mayBeOutdated(p, b) {
 			if !t.mayStart(b, true) {
 				return nil, protocol.NotLeaderOrFollower
 			}

@@ -23,9 +23,12 @@ import (
 // The log adds a checksum. If the version is unknown, the state is rebuilt from the log.
 const snapshotVersion = 2
 
-// onlyMarkersOffset, as the first offset of the ongoing transaction, stands for producer.onlyMarkers.
-// Releases without that field take any negative offset for "none", so they can read the snapshot.
-const onlyMarkersOffset = -2
+// These values of the first offset of the ongoing transaction store a producer's flags. Releases
+// without the flags take any negative offset for "none", so they can read the snapshot.
+const (
+	onlyMarkersOffset = -2 // producer.onlyMarkers
+	allBatchesOffset  = -3 // producers.hasAllBatches
+)
 
 const (
 	epochBytes    = 12
@@ -53,6 +56,8 @@ func encodeState(dst []byte, c *epochCache, t *producers) []byte {
 		txnFirst := p.txnFirst
 		if p.onlyMarkers {
 			txnFirst = onlyMarkersOffset
+		} else if txnFirst < 0 && t.hasAllBatches(p) {
+			txnFirst = allBatchesOffset
 		}
 		dst = be.AppendUint64(dst, uint64(txnFirst))
 		dst = append(dst, p.batchCount)
@@ -141,9 +146,7 @@ func decodeState(state []byte, cache *epochCache, t *producers) error {
 			timestampMs:      r.i64(),
 			txnFirst:         r.i64(),
 		}
-		if p.txnFirst == onlyMarkersOffset {
-			p.txnFirst, p.onlyMarkers = -1, true
-		}
+		p.onlyMarkers = p.txnFirst == onlyMarkersOffset
 		n := r.i8()
 		ok = ok && p.id >= 0 && n >= 0 && n <= retainedBatches
 		for range min(max(n, 0), retainedBatches) {
@@ -154,6 +157,7 @@ func decodeState(state []byte, cache *epochCache, t *producers) error {
 				timestampMs: r.i64(),
 			})
 		}
+		p.txnFirst, p.isUnproven = max(p.txnFirst, -1), p.txnFirst != allBatchesOffset
 		if t.byID == nil {
 			t.byID = make(map[int64]*producer)
 		}
@@ -179,5 +183,6 @@ func decodeState(state []byte, cache *epochCache, t *producers) error {
 		return fmt.Errorf("%w: partition snapshot of %d bytes", protocol.ErrMalformed, len(state))
 	}
 	t.linkOngoingTxns()
+	t.mayHaveRemoved = true
 	return nil
 }
