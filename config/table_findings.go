@@ -6,7 +6,7 @@ var findingsTable = []Setting{
 		Doc: "How long a finding about past events is kept after the last one."},
 	{Name: "findings.muted", Type: List, Update: ClusterWide, Honoured: true, Weir: true,
 		Rule: &Rule{Words: []string{"member-timeouts", "starts-at-end", "uneven-members", "retention-loss",
-			"stuck-offset", "open-transaction", "mixed-partitioners", "producer-churn"}},
+			"stuck-offset", "open-transaction", "mixed-partitioners", "producer-churn", "expired-on-arrival"}},
 		Doc: "The names of findings that the broker neither logs nor shows."},
 	{Name: "findings.stall.ms", Type: Long, Default: "60000", Honoured: true, Weir: true, Rule: &findingsTime,
 		Doc: "How long a committed offset must stand still, or a transaction stay open, to be a finding. " +

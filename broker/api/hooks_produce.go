@@ -23,6 +23,9 @@ func (h hooks) onAppended(o *produceOp, q *kmsg.ProduceRequest, i, j int) {
 	case h.observed == nil:
 	case o.result.Code == protocol.None:
 		h.s.Observer.Produced(h.observed, o.topics[i].topic, p.Partition, o.result.BaseOffset, p.Records, q.TransactionID)
+		if o.result.IsExpired {
+			h.s.Observer.ProducedExpired(h.observed, o.topics[i].topic.Name, o.result.NewestMs)
+		}
 	default:
 		h.observeFailure(o, q, i, j)
 	}

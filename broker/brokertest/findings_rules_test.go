@@ -171,3 +171,19 @@ func TestFindingsOfAnEmulatedRelease(t *testing.T) {
 		t.Errorf("the error is %v, want %v", err, client.ErrNoFindings)
 	}
 }
+
+func TestFindingAboutRecordsPastRetention(t *testing.T) {
+	b := brokertest.Start(t)
+	kafka, producer := brokertest.Control(t, b), newClient(t, b.Addr())
+	for topic, configs := range map[string]map[string]string{
+		"expires": nil, "recent": {"retention.ms": "31536000000"}, "forever": {"retention.ms": "-1"},
+		"compacted": {"cleanup.policy": "compact"}, "stamped": {"message.timestamp.type": "LogAppendTime"},
+	} {
+		kafka.CreateTopic(brokertest.Topic{Name: topic, Config: configs})
+		old := &kgo.Record{Topic: topic, Key: []byte("k"), Timestamp: time.Now().AddDate(0, -1, 0)}
+		mustSucceed(t, producer.ProduceSync(t.Context(), old).FirstErr())
+	}
+	if all := kafka.Findings(); len(all) != 1 || all[0].Name != "expired-on-arrival" || all[0].Topic != "expires" {
+		t.Errorf("got %v, want expired-on-arrival for one topic", all)
+	}
+}

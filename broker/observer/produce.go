@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 	"strings"
+	"time"
 
 	"weir/broker/partition"
 	"weir/controller"
@@ -58,6 +59,14 @@ func (o *Observer) Produced(c *Conn, t *controller.Topic, index int32, offset in
 	if len(o.batches) < maxSamples {
 		o.batches = append(o.batches, s)
 	}
+	o.wake()
+}
+
+// ProducedExpired records an append whose newest timestamp was already past the topic's retention.
+func (o *Observer) ProducedExpired(c *Conn, topic string, newestMs int64) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.rules.NoteExpired(o.cfg.Now(), topic, c.client(), time.UnixMilli(newestMs))
 	o.wake()
 }
 

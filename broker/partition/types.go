@@ -60,6 +60,9 @@ type AppendResult struct {
 	LeaderID     int32 // with NOT_LEADER_OR_FOLLOWER: the known leader, otherwise -1
 	LeaderEpoch  int32
 	Ack          Ack // nil if the result is final
+	// IsExpired is set if NewestMs, the largest timestamp of the records, is already past retention.ms.
+	IsExpired bool
+	NewestMs  int64
 }
 
 // Ack is a pending result. The records must be replicated and, if the topic requires it, synced.

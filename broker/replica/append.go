@@ -188,6 +188,8 @@ func (r *replica) appendRecords(
 			}
 			r.topic.meter[metrics.MessagesIn].Add(out.Next - out.Base)
 			r.topic.meter[metrics.BytesIn].Add(int64(len(a.Records)))
+			res.NewestMs = a.Set.MaxTimestamp
+			res.IsExpired = r.isExpired(now, res.NewestMs)
 			r.retainAtMs = math.MinInt64
 			r.startFlushTimer()
 		}

@@ -90,6 +90,10 @@ func (r *replica) expireUncopied(part remotelog.Copied, log Log, bounds wal.Rete
 			return false, err
 		}
 	}
+	from := part.Start()
 	err := part.DeleteTo(part.End())
+	if err == nil {
+		r.logRetention("retention deleted remote records", from, part.End(), bounds)
+	}
 	return err == nil, err
 }

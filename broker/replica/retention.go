@@ -132,7 +132,21 @@ func (c *claim) retain(bounds wal.Retention) (removed bool, err error) {
 			c.r.logError("partition state could not be saved", err)
 		}
 	}
-	return c.log.Retain(bounds)
+	from := c.log.Start()
+	removed, err = c.log.Retain(bounds)
+	if to := c.log.Start(); removed && to > from {
+		message := "retention deleted records"
+		if bounds.HasCopy {
+			message = "local retention deleted segments that are in tiered storage"
+		}
+		c.r.logRetention(message, from, to, bounds)
+	}
+	return removed, err
+}
+
+// logRetention logs the deletion of the offsets from from up to, but not including, to.
+func (r *replica) logRetention(message string, from, to int64, bounds wal.Retention) {
+	r.m.log.Info(message, "partition", r.name, "from", from, "to", to, "retention_ms", bounds.Ms, "retention_bytes", bounds.Bytes)
 }
 
 func (c *claim) secureProducers(log *wal.Log, start int64) error {
@@ -169,6 +183,12 @@ func (r *replica) retentionMs(cfg *config.Topic, start int64) int64 {
 		return -1
 	}
 	return cfg.RetentionMs
+}
+
+// isExpired reports whether a timestamp is past the log's retention. The caller holds r.mu.
+func (r *replica) isExpired(nowMs, timestampMs int64) bool {
+	cfg := r.topic.cfg
+	return cfg.CleanupDelete && timestampMs >= 0 && nowMs-timestampMs > cfg.RetentionMs && r.retentionMs(cfg, r.log.Start()) >= 0
 }
 
 // boundsWithoutUpload returns the bounds for segments that are not in tiered storage. Consumers may

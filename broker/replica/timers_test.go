@@ -1,7 +1,10 @@
 package replica
 
 import (
+	"bytes"
 	"errors"
+	"log/slog"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -237,5 +240,22 @@ func TestRetentionOfUnused(t *testing.T) {
 			}
 		}
 		b.close()
+	})
+}
+
+func TestRetentionLogsWhatItDeletes(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var log bytes.Buffer
+		b := newBed(t, 1, "log.retention.ms=1000")
+		b.close()
+		b.cfg.Log = slog.New(slog.NewTextHandler(&log, nil))
+		b.open()
+		b.ok(partition.ID{Topic: b.topic("old", one, 0)}, 3)
+		time.Sleep(time.Hour)
+		b.close()
+		const want = "from=0 to=3 retention_ms=1000"
+		if strings.Count(log.String(), `"retention deleted records" partition=old-0`) != 1 || !strings.Contains(log.String(), want) {
+			t.Errorf("the log has %q, want one line with %q", &log, want)
+		}
 	})
 }

@@ -34,7 +34,7 @@ type garbage struct {
 
 // expire deletes the objects of a partition that retention or DeleteRecords have removed, and
 // garbage.
-func (s *Store) expire(p *part, c *replica.Copyable) error {
+func (s *Store) expire(topic string, p *part, c *replica.Copyable) error {
 	now := s.cfg.Now().UnixMilli()
 	p.expireForeign(c, now)
 	v := p.view.Load()
@@ -57,6 +57,10 @@ func (s *Store) expire(p *part, c *replica.Copyable) error {
 	}
 	if err := p.DeleteTo(start); err != nil {
 		return err
+	}
+	if start > v.start {
+		s.log.Info("retention deleted remote records", "topic", topic, "partition", p.id.Partition, "from", v.start, "to", start,
+			"retention_ms", c.Config.RetentionMs, "retention_bytes", c.Config.RetentionBytes)
 	}
 	p.addDropped()
 	return s.deleteSpare(p)

@@ -324,7 +324,7 @@ func (s *Store) maintain(img *controller.Image, t *controller.Topic, p *part) {
 	if err := s.copySegments(p, &c); err != nil {
 		s.logError("cannot upload a segment", t.Name, p.id.Partition, err)
 	}
-	if err := s.expire(p, &c); err != nil {
+	if err := s.expire(t.Name, p, &c); err != nil {
 		s.logError("cannot delete old objects", t.Name, p.id.Partition, err)
 	}
 	p.reportMissing(t.Name, &c)

@@ -111,7 +111,7 @@ func (r findingsReport) gaps(aboutGroups int) (lines []string) {
 	}
 	if r.isDerived {
 		lines = append(lines, "This cluster does not report findings, so only admin requests were used. member-timeouts, "+
-			"starts-at-end, stuck-offset, mixed-partitioners and producer-churn need a Weir broker.")
+			"starts-at-end, stuck-offset, mixed-partitioners, producer-churn and expired-on-arrival need a Weir broker.")
 	}
 	return lines
 }

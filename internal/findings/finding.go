@@ -20,12 +20,13 @@ const (
 	OpenTransaction   Name = "open-transaction"
 	MixedPartitioners Name = "mixed-partitioners"
 	ProducerChurn     Name = "producer-churn"
+	ExpiredOnArrival  Name = "expired-on-arrival"
 )
 
 // Names lists the names of warnings and notices.
 var Names = []Name{
 	MemberTimeouts, StartsAtEnd, UnevenMembers, RetentionLoss, StuckOffset, OpenTransaction,
-	MixedPartitioners, ProducerChurn,
+	MixedPartitioners, ProducerChurn, ExpiredOnArrival,
 }
 
 // Severity says whether a finding is a mistake, or may be intended.
