@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"io/fs"
+	"net"
 	"os"
 	"slices"
 	"strconv"
@@ -129,8 +130,6 @@ func withMounted(given config.Source, v variables) (file config.Source, redpanda
 // defaults returns the settings of the image with the lowest priority.
 func defaults(mounts string, given ...config.Source) config.Source {
 	set := map[string]string{"log.dirs": withKafkas(dataDir(mounts), os.ReadDir)}
-	set["schema.registry.listeners"] = "http://0.0.0.0:8081"
-	set["rest.listeners"] = "http://0.0.0.0:8082"
 	if !kubernetes {
 		set["internal.lost.data.policy.default"] = "continue"
 	}
@@ -147,10 +146,32 @@ func defaults(mounts string, given ...config.Source) config.Source {
 		listeners = everywhere
 		set["listeners"] = listeners
 	}
+	set["schema.registry.listeners"] = besideKafka(listeners, given, "8081")
+	set["rest.listeners"] = besideKafka(listeners, given, "8082")
 	if value(given, "advertised.listeners") == "" && advertises(listeners) {
 		set["advertised.listeners"] = localhost(listeners)
 	}
 	return config.FromMap(Origin, set).WithWarning(warning)
+}
+
+// besideKafka returns the addresses of a service that nobody has asked for. With the host's network, it
+// must not be reachable from more machines than the listeners for Kafka clients. Health checks use localhost,
+// which comes last because registries advertise their first address to each other.
+func besideKafka(listeners string, given []config.Source, port string) string {
+	endpoints, _ := config.ParseEndpoints(listeners) // Resolve reports the error
+	controllers := config.SplitList(strings.ToUpper(value(given, "controller.listener.names")))
+	var urls []string
+	for _, e := range endpoints {
+		url := "http://" + net.JoinHostPort(e.Host, port)
+		switch {
+		case slices.Contains(controllers, e.Name), slices.Contains(urls, url):
+		case e.Host == "" || net.ParseIP(e.Host).IsUnspecified():
+			return "http://0.0.0.0:" + port
+		case !slices.Contains([]string{"localhost", "127.0.0.1", "::1"}, strings.ToLower(e.Host)):
+			urls = append(urls, url)
+		}
+	}
+	return strings.Join(append(urls, "http://localhost:"+port), ",")
 }
 
 // published returns a second listener on port 9092. If only an address such as

@@ -135,3 +135,21 @@ func TestOutside(t *testing.T) {
 		t.Error("a broker outside of the image got the settings of the image")
 	}
 }
+
+func TestServicesListenNoMoreWidelyThanKafka(t *testing.T) {
+	for listeners, want := range map[string]string{
+		"":                                     "http://0.0.0.0:8081",
+		"PLAINTEXT://127.0.0.1:9092,B://:9094": "http://0.0.0.0:8081",
+		"PLAINTEXT://[::]:9092":                "http://0.0.0.0:8081",
+		"PLAINTEXT://127.0.0.1:9092,B://localhost:9094": "http://localhost:8081",
+		"PLAINTEXT://[::1]:9092,CONTROLLER://:9093":     "http://localhost:8081",
+		"PLAINTEXT://kafka:9092,B://kafka:9094":         "http://kafka:8081,http://localhost:8081",
+	} {
+		set := defaults("", config.FromMap("the test", map[string]string{"listeners": listeners, "controller.listener.names": "CONTROLLER"}))
+		registry, _ := set.Lookup("schema.registry.listeners")
+		rest, _ := set.Lookup("rest.listeners")
+		if registry != want || rest != strings.ReplaceAll(want, "8081", "8082") {
+			t.Errorf("%s: the registry has %s and REST %s, want %s", listeners, registry, rest, want)
+		}
+	}
+}

@@ -104,6 +104,9 @@ func Start(c Config, pages []Page) (*Server, error) {
 			address = "127.0.0.1:" + port // the other address has ::1
 		}
 		l, err := socket.ListenJoined(c.Listen, address)
+		if err != nil && len(c.SecuredAddresses) == 0 && s.hasSocket(address) {
+			continue // a second name of the same address, with the same scheme
+		}
 		if err != nil && c.AnyPort {
 			if l, err = socket.ListenJoined(nil, net.JoinHostPort(host, "0")); err != nil {
 				c.Log.Warn("cannot serve "+name, "error", err.Error())
@@ -117,6 +120,13 @@ func Start(c Config, pages []Page) (*Server, error) {
 		s.serve(c, l, handler, i >= len(c.Addresses))
 	}
 	return s, nil
+}
+
+func (s *Server) hasSocket(address string) bool {
+	return slices.ContainsFunc(s.sockets, func(l net.Listener) bool {
+		resolved, err := net.ResolveTCPAddr("tcp", address)
+		return err == nil && resolved.String() == l.Addr().String()
+	})
 }
 
 // route returns the handler for all pages. A single handler for all paths gets them as the client

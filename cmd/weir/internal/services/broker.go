@@ -67,7 +67,7 @@ func (b *Embedded) Start(now *broker.Broker) {
 	}
 	if b.rest != nil {
 		b.rest.start()
-		b.entry.log.Info("the REST proxy is ready", "address", strings.Join(b.rest.http.URLs(), ","))
+		b.entry.log.Info("the REST proxy is ready", "address", boundURLs(b.rest.http.URLs()))
 	}
 }
 
@@ -138,4 +138,9 @@ func (b *Embedded) Close() {
 	b.CloseClients()
 	b.pages.Close()
 	b.entry.audit.Close()
+}
+
+// boundURLs returns a service's addresses for the log. URLs have localhost only in place of all interfaces.
+func boundURLs(urls []string) string {
+	return strings.ReplaceAll(strings.Join(urls, ","), "//localhost:", "//0.0.0.0:")
 }

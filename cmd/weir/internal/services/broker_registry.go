@@ -100,7 +100,7 @@ func (b *Embedded) openRegistry(s *config.Static, environ []string, log *slog.Lo
 	if err != nil {
 		return err
 	}
-	log.Info("the schema registry is listening", "address", strings.Join(server.URLs(), ","))
+	log.Info("the schema registry is listening", "address", boundURLs(server.URLs()))
 	b.registry = server
 	return nil
 }
