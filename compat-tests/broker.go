@@ -388,11 +388,12 @@ func (b *Broker) command() (*exec.Cmd, error) {
 	return cmd, nil
 }
 
-// cleanEnv returns the environment without the variables that the broker reads as settings.
+// cleanEnv returns the environment without the variables that the broker reads as configs, or warns about.
 func cleanEnv() []string {
 	var env []string
 	for _, kv := range os.Environ() {
-		if !strings.HasPrefix(kv, "KAFKA_") && !strings.HasPrefix(kv, "CLUSTER_ID=") {
+		isOfTests := strings.HasPrefix(kv, "WEIR_") && slices.ContainsFunc(testVariables, func(p string) bool { return strings.HasPrefix(kv, p) })
+		if !strings.HasPrefix(kv, "KAFKA_") && !strings.HasPrefix(kv, "CLUSTER_ID=") && !isOfTests {
 			env = append(env, kv)
 		}
 	}

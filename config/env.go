@@ -8,6 +8,7 @@ import (
 
 	"weir/internal/lazyregexp"
 	"weir/internal/textfile"
+	"weir/internal/variables"
 )
 
 // notSettings are variables that have the prefix KAFKA_ but configure images or the JVM. Kafka's
@@ -27,10 +28,11 @@ var notSettings = [...]string{
 //   - _ becomes a dot, __ an underscore and ___ a hyphen. Hyphens stay.
 //   - CLUSTER_ID sets the cluster id.
 //   - The prefix WEIR_ does the same for settings that only Weir has, for those of the broker's
-//     schema registry, and for those that secure its other HTTP ports.
+//     schema registry, and for those that secure its other HTTP ports. Resolve reports any other
+//     variable with this prefix, except those of the commands, the test packages and Kubernetes.
 //   - A backslash in the value has the meaning that it has in a properties file, because the image
 //     writes the value into one: see unescaped.
-//   - KAFKA_X_FILE names a file that contains the value of the setting X. FromEnv reads it with
+//   - KAFKA_X_FILE or WEIR_X_FILE specifies a file with the value of the config X. FromEnv reads it with
 //     readFile; if readFile is nil, it ignores the variable.
 func FromEnv(environ []string, readFile func(path string) ([]byte, error)) (Source, error) {
 	source := Source{kind: kindEnv}
@@ -45,15 +47,18 @@ func FromEnv(environ []string, readFile func(path string) ([]byte, error)) (Sour
 	})
 	for _, variable := range sorted {
 		name, value, ok := strings.Cut(variable, "=")
-		if !ok {
+		isOwn := strings.HasPrefix(name, "WEIR_")
+		if !ok || isOwn && variables.IsOther(variable) {
 			continue
 		}
 		key, known := envKey(name)
 		if !known {
+			if isOwn {
+				source.strays = append(source.strays, entry{key: key, value: value, origin: name})
+			}
 			continue
 		}
-		if base, isFile := strings.CutSuffix(key, ".file"); isFile &&
-			Lookup(BrokerScope, key) == nil && lookupBase(base) != nil {
+		if base, isFile := inFile(key); isFile {
 			if readFile == nil {
 				continue
 			}
@@ -70,6 +75,14 @@ func FromEnv(environ []string, readFile func(path string) ([]byte, error)) (Sour
 	}
 	source.fixEnvListeners()
 	return source, nil
+}
+
+// inFile returns the config whose value is in the file that a key specifies. The names of some SASL
+// configs end in .file too, also after a service's prefix.
+func inFile(key string) (base string, ok bool) {
+	base, ok = strings.CutSuffix(key, ".file")
+	return base, ok && Lookup(BrokerScope, key[max(strings.LastIndex(key, "sasl."), 0):]) == nil &&
+		(lookupBase(base) != nil || isOwnConfig(base))
 }
 
 var escapes = lazyregexp.New(`\\(?:[\\nrt"':=#! ]|u[0-9a-fA-F]{4}|\r?\n[ \t\f]*)`)
@@ -122,8 +135,8 @@ func envKey(name string) (string, bool) {
 	}
 	if rest, ok := strings.CutPrefix(name, "WEIR_"); ok {
 		key := strings.ReplaceAll(strings.ToLower(rest), "_", ".")
-		s := Lookup(BrokerScope, key)
-		return key, s != nil && s.Weir || strings.HasPrefix(key, registryPrefix) || isHTTPSConfig(key) || isRESTSecurity(key)
+		base := strings.TrimSuffix(key, ".file")
+		return key, (isOwnConfig(key) || isOwnConfig(base)) && respelled(base) == ""
 	}
 	rest, ok := strings.CutPrefix(name, "KAFKA_")
 	if !ok {

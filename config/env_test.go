@@ -194,3 +194,74 @@ func ExampleFromEnv() {
 	fmt.Println(s.String("log.retention.hours"), s.Origin("log.retention.hours"))
 	// Output: 1 KAFKA_LOG_RETENTION_HOURS
 }
+
+func TestOwnConfigsFromFiles(t *testing.T) {
+	for variable, want := range map[string]string{
+		"WEIR_CLUSTER_KEY_FILE":                                      "cluster.key=" + strings.Repeat("k", 32),
+		"WEIR_HTTP_SSL_KEY_PASSWORD_FILE":                            "http.ssl.key.password=" + strings.Repeat("k", 32),
+		"WEIR_SCHEMA_REGISTRY_BASIC_AUTH_USER_INFO_FILE":             "schema.registry.basic.auth.user.info=" + strings.Repeat("k", 32),
+		"WEIR_SCHEMA_REGISTRY_SASL_OAUTHBEARER_ASSERTION_FILE":       "schema.registry.sasl.oauthbearer.assertion.file=/path",
+		"KAFKA_LISTENER_NAME_X_SASL_OAUTHBEARER_ASSERTION_FILE_FILE": "listener.name.x.sasl.oauthbearer.assertion.file=" + strings.Repeat("k", 32),
+	} {
+		source, err := FromEnv([]string{variable + "=/path"}, func(string) ([]byte, error) { return []byte(strings.Repeat("k", 32) + "\n"), nil })
+		if err != nil || len(source.entries) != 1 || source.entries[0].key+"="+source.entries[0].value != want {
+			t.Errorf("%s: got %+v, %v, want %s", variable, source.entries, err, want)
+		}
+	}
+}
+
+func TestStrayVariables(t *testing.T) {
+	const warns, fails = " has no effect: ", " demands security, but would have no effect: "
+	const authorizer = "AUTHORIZER_CLASS_NAME=org.apache.kafka.metadata.authorizer.StandardAuthorizer"
+	for environ, want := range map[string]string{
+		"WEIR_LOG_DIRS=/x":                            warns + "use KAFKA_LOG_DIRS",
+		"WEIR_LOGS_DIRS=/x":                           warns + "use KAFKA_LOG_DIRS",
+		"WEIR_LOST_DATA_POLICIY=wait":                 warns + "use WEIR_LOST_DATA_POLICY",
+		"WEIR_BOOTSTRAP_SERVER=a:1":                   warns + "use WEIR_BOOTSTRAP_SERVERS",
+		"WEIR_LISTENERS=PLAINTEXT://:1":               warns + "use KAFKA_LISTENERS",
+		"WEIR_SSL_KEY_PASSWORD_FILE=/x":               warns + "use KAFKA_SSL_KEY_PASSWORD_FILE",
+		"WEIR_SSL_CLIENT_AUTH=none":                   warns + "use KAFKA_SSL_CLIENT_AUTH",
+		"WEIR_HTTP_SSL_KEYSTOR_LOCATION=/x":           warns + "use WEIR_HTTP_SSL_KEYSTORE_LOCATION",
+		"WEIR_TOKEN=hush":                             warns + "unset it",
+		"WEIR_" + authorizer + " KAFKA_" + authorizer: warns + "use KAFKA_AUTHORIZER_CLASS_NAME",
+
+		"WEIR_" + authorizer:                                          fails + "use KAFKA_AUTHORIZER_CLASS_NAME",
+		"WEIR_SCHEMA_REGISTRY_AUTHENTICATON_METHOD=BASIC":             fails + "use WEIR_SCHEMA_REGISTRY_AUTHENTICATION_METHOD",
+		"WEIR_REST_OAUTHBEARER_JWKS_ENDPOIN_URL=u":                    fails + "use WEIR_REST_OAUTHBEARER_JWKS_ENDPOINT_URL",
+		"WEIR_CLUSTER_KYE=hush":                                       fails + "use WEIR_CLUSTER_KEY",
+		"WEIR_CLUSTR_KEY_FILE=/x":                                     fails + "use WEIR_CLUSTER_KEY_FILE",
+		"WEIR_HTTP_LISTNERS=https://:1":                               fails + "use WEIR_HTTP_LISTENERS",
+		"WEIR_ALLOW_EVERYONE_IF_NO_ACL_FOUND=false":                   fails + "use KAFKA_ALLOW_EVERYONE_IF_NO_ACL_FOUND",
+		"WEIR_PRINCIPAL_BUILDER_CLASS=a.B":                            fails + "use KAFKA_PRINCIPAL_BUILDER_CLASS",
+		"WEIR_LISTENERS=SASL_SSL://:1 KAFKA_LISTENERS=PLAINTEXT://:1": fails + "use KAFKA_LISTENERS",
+
+		"WEIR_BOOTSTRAP_SERVERS=a:1 WEIR_COMMAND_CONFIG=f WEIR_BINARY=w WEIR_ADDRESSES={} WEIR_CONTAINER=true": "",
+		"WEIR_SERVICE_HOST=h WEIR_SERVICE_PORT_KAFKA=1 WEIR_PORT=tcp://h:1 WEIR_UI_PORT_8092_TCP_PROTO=tcp":    "",
+		"WEIR_SCHEMA_REGISTRY_PORT=tcp://h:1 WEIR_SCHEMA_REGISTRY_SERVICE_HOST=h":                              "",
+	} {
+		source, _ := FromEnv(strings.Fields(environ), nil)
+		_, warnings, err := Resolve(source)
+		var got string
+		if err != nil {
+			got = err.Error()
+		} else if len(warnings) > 0 {
+			got = warnings[0].Text
+		}
+		if name, _, _ := strings.Cut(environ, "="); want != "" {
+			want = "variable " + name + want
+		}
+		if got != want {
+			t.Errorf("%s: got %q, want %q", environ, got, want)
+		}
+	}
+}
+
+func TestMisspelledRESTConfigs(t *testing.T) {
+	for variable, isMistake := range map[string]bool{
+		"KAFKA_REST_LISTNERS": true, "KAFKA_REST_OAUTHBEARER_EXPECTED_AUDIANCE": true, "KAFKA_REST_BOOTSTRAP_SERVERS": false,
+	} {
+		if _, warnings := env(t, variable+"=x"); len(warnings) != 1 || warnings[0].Notice == isMistake {
+			t.Errorf("%s: got %+v", variable, warnings)
+		}
+	}
+}

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"slices"
 	"sort"
 	"strings"
@@ -38,9 +39,10 @@ func Resolve(sources ...Source) (*Static, []Warning, error) {
 	}
 	sort.Slice(s.set, func(i, j int) bool { return s.set[i].key < s.set[j].key })
 	warnings = slices.Concat(warnings, s.repairValues(), s.applyLegacyAddresses(), s.resolveRegistryListeners())
+	strays, unmet := s.checkStrays(sources)
 	more, err := s.checkValues()
-	warnings = append(warnings, more...)
-	if err != nil {
+	warnings = slices.Concat(warnings, strays, more)
+	if err = cmp.Or(unmet, err); err != nil {
 		return nil, warnings, err
 	}
 	s.nameNode()
@@ -172,6 +174,8 @@ func (s *Static) checkValues() ([]Warning, error) {
 				idle.ever = append(idle.ever, e.key)
 			}
 		case s.isPluginSetting(e.key):
+		case isMisspelledREST(e.key):
+			warnings = append(warnings, unknownKey(e))
 		case isRESTSecurity(e.key) && len(s.List("rest.listeners")) > 0:
 		case s.usesZooKeeperConfig(e.key):
 		case isForeign(e.key):

@@ -16,6 +16,7 @@ type Source struct {
 	Values map[string]string // the raw contents of a properties file, read-only
 
 	entries []entry
+	strays  []entry // variables that begin with WEIR_ and set nothing
 	kind    sourceKind
 	warning Warning
 }

@@ -53,6 +53,15 @@ func isForeign(key string) bool {
 	return false
 }
 
+// isMisspelledREST tells a mistake from the configs of Confluent's REST proxy, which Weir ignores.
+func isMisspelledREST(key string) bool {
+	name, isREST := strings.CutPrefix(key, "rest.")
+	if strings.HasPrefix(name, "oauthbearer.") {
+		return isREST && Lookup(BrokerScope, "sasl."+name) == nil
+	}
+	return isREST && !isRESTSecurity(key) && editDistance(key, Nearest(BrokerScope, key), 2) <= 2
+}
+
 // isPluginSetting reports whether a key belongs to the store of tiered storage, which checks it
 // when the broker starts.
 func (s *Static) isPluginSetting(key string) bool {

@@ -82,7 +82,7 @@ in sync, and otherwise with 1 and the reason.`,
 					Balance *rebalance.Imbalance `json:"balance"`
 				}{s, imbalance})
 			}
-			if err := printStatus(p.out, s, commands.Options{Server: server, Config: f.sourceFor(p).File}.Target()); err != nil || s.Stale {
+			if err := printStatus(p.out, s, commands.Options{Server: server, Config: f.source(p.environ).File}.Target()); err != nil || s.Stale {
 				return err
 			}
 			return printImbalance(p.out, imbalance, server)

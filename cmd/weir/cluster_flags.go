@@ -2,21 +2,20 @@ package main
 
 import (
 	"cmp"
+	"fmt"
 	"strings"
 
+	"github.com/spf13/cobra"
+
 	"weir/client"
+	"weir/internal/variables"
 )
 
-// The variables that name a cluster for all commands. Brokers ignore them: see config.FromEnv.
 const (
-	serversVariable = "WEIR_BOOTSTRAP_SERVERS"
-	configVariable  = "WEIR_COMMAND_CONFIG"
-)
-
-// These variables name the schema registry for brokers and for all commands.
-const (
-	registryVariable     = "WEIR_SCHEMA_REGISTRY_URL"
-	registryUserVariable = "WEIR_SCHEMA_REGISTRY_BASIC_AUTH_USER_INFO"
+	serversVariable      = variables.Servers
+	configVariable       = variables.CommandConfig
+	registryVariable     = variables.Registry
+	registryUserVariable = variables.RegistryUser
 )
 
 const defaultServer = "localhost:9092"
@@ -66,6 +65,15 @@ func (f *clusterFlags) sourceFor(p process) client.Source {
 	s := f.source(p.environ)
 	s.Warnings = p.err
 	return s
+}
+
+// warnOfVariables warns about misspelled variables, with which a command would use another cluster.
+func (p process) warnOfVariables(c *cobra.Command, _ []string) {
+	if c.Flags().Lookup("bootstrap-server") != nil {
+		for _, warning := range variables.Misspelled(p.environ) {
+			fmt.Fprintln(p.err, "warning: "+warning)
+		}
+	}
 }
 
 // variable returns the value of an environment variable, or "".

@@ -82,3 +82,12 @@ func TestWhereTheRegistryIsNamed(t *testing.T) {
 		}
 	}
 }
+
+func TestMisspelledVariablesOfCommands(t *testing.T) {
+	var out, errs bytes.Buffer
+	environ := []string{"WEIR_BOOTSTRAP_SERVER=a:1", "WEIR_SCHEMA_REGISTRY_PORT=tcp://a:1", "WEIR_LOST_DATA_POLICY=wait"}
+	run([]string{"topics", "-b", brokertest.Start(t).Addr(), "--json"}, process{out: &out, err: &errs, environ: environ})
+	if want := "warning: variable WEIR_BOOTSTRAP_SERVER has no effect: did you mean WEIR_BOOTSTRAP_SERVERS?\n"; errs.String() != want {
+		t.Errorf("got %q, want %q", &errs, want)
+	}
+}

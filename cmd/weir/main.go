@@ -55,6 +55,7 @@ func (p process) forService() services.Process {
 // standard error.
 func run(args []string, p process) int {
 	root := rootCommand(p)
+	root.PersistentPreRun = p.warnOfVariables
 	root.SetArgs(args)
 	if err := root.Execute(); err != nil {
 		if code, ok := err.(exitCode); ok {

@@ -12,6 +12,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"runtime/debug"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -31,7 +32,8 @@ func TestMain(m *testing.M) {
 		main()
 	}
 	if args, ok := os.LookupEnv("WEIR_TEST_ARGS"); ok {
-		os.Exit(run(strings.Split(args, "\n"), process{out: os.Stdout, err: os.Stderr, environ: os.Environ()}))
+		environ := slices.DeleteFunc(os.Environ(), func(v string) bool { return strings.HasPrefix(v, "WEIR_TEST_ARGS=") })
+		os.Exit(run(strings.Split(args, "\n"), process{out: os.Stdout, err: os.Stderr, environ: environ}))
 	}
 	testenv.Clear()
 	completionLimit = patience

@@ -27,6 +27,7 @@ var pure = map[string]bool{
 	"internal/reach":             true,
 	"internal/findings":          true,
 	"internal/spelling":          true,
+	"internal/variables":         true,
 	"internal/partitioner":       true,
 	"internal/grouphistory":      true,
 	"proxy/apis":                 true,

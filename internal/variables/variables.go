@@ -1,0 +1,47 @@
+package variables
+
+import (
+	"slices"
+	"strings"
+
+	"weir/internal/lazyregexp"
+	"weir/internal/spelling"
+)
+
+// The variables that specify a cluster for all commands. Those of the schema registry also configure brokers.
+const (
+	Servers       = "WEIR_BOOTSTRAP_SERVERS"
+	CommandConfig = "WEIR_COMMAND_CONFIG"
+	Registry      = "WEIR_SCHEMA_REGISTRY_URL"
+	RegistryUser  = "WEIR_SCHEMA_REGISTRY_BASIC_AUTH_USER_INFO"
+)
+
+// others belong to the commands, the test packages and the image. Compose files select a tag with WEIR_VERSION.
+var others = []string{
+	Servers, CommandConfig, "WEIR_BINARY", "WEIR_ADDRESSES", "WEIR_BIN", "WEIR_SEED", "WEIR_VERSION",
+	"WEIR_CONTAINER", "WEIR_RECOVER", "WEIR_REDPANDA_CONFIG", "WEIR_REDPANDA_SETS", "WEIR_STARTED_AS_KAFKA",
+}
+
+// serviceLink matches what Kubernetes sets for each service whose name begins with weir.
+var serviceLink = lazyregexp.New(`^\w+_(SERVICE_(HOST|PORT\w*)=|PORT_\d+_(TCP|UDP|SCTP)\w*=|PORT=(tcp|udp|sctp)://)`)
+
+// IsOther reports whether a variable, in the form NAME=value, has another purpose than to configure a broker.
+func IsOther(variable string) bool {
+	name, _, _ := strings.Cut(variable, "=")
+	return slices.Contains(others, name) || serviceLink().MatchString(variable)
+}
+
+// Similar returns the variable of IsOther that a name is a misspelling of, or "".
+func Similar(name string) string { return spelling.Similar(name, others) }
+
+// Misspelled returns a warning for each variable that resembles one of the commands'.
+func Misspelled(environ []string) (warnings []string) {
+	for _, variable := range environ {
+		name, _, _ := strings.Cut(variable, "=")
+		meant := spelling.Similar(strings.TrimSuffix(name, "_FILE"), []string{Servers, CommandConfig, Registry, RegistryUser})
+		if meant != "" && meant != name && name != RegistryUser+"_FILE" && strings.HasPrefix(name, "WEIR_") {
+			warnings = append(warnings, "variable "+name+" has no effect: did you mean "+meant+"?")
+		}
+	}
+	return warnings
+}
