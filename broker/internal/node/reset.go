@@ -184,6 +184,9 @@ func (n *Node) requireAllNodes(all []*Node) error {
 // of the branch, before there is any metadata. If the process is killed meanwhile, the next start
 // begins again.
 func (n *Node) planInitialState(founding *bootstrap.Founding) error {
+	if n.initial.dir != "" && n.storage.dirs.HasMetadata() {
+		n.log.Info("not loading the fixtures until a reset: the data directory is not empty", "fixtures", n.initial.dir)
+	}
 	if n.initial.dir == "" && n.storage.branched == nil && n.storage.restored == nil ||
 		n.storage.dirs.HasMetadata() {
 		return nil

@@ -5,11 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
 	"net"
 	"net/http"
 	"net/http/pprof"
 	"os"
 	"slices"
+	"strings"
 
 	"github.com/klauspost/compress/gzhttp"
 	"github.com/klauspost/compress/gzip"
@@ -36,7 +38,7 @@ func brokerPages(s *config.Static, b *Embedded, log *slog.Logger) []web.Page {
 		{Pattern: "GET /readyz", Handler: http.HandlerFunc(b.readyz), Always: true},
 		{Pattern: "GET /readyz/in-sync", Handler: b.check((*broker.Broker).CheckInSync), Always: true},
 		{Pattern: "GET /metrics", Handler: b.entry.protectMetrics(b.metrics()), Always: true},
-		{Pattern: "POST /reset", Handler: web.Audited(b.entry.audit, testEvent("Reset"), true, foreign.Handler(b.reset(s)))},
+		{Pattern: "POST /reset", Handler: web.Audited(b.entry.audit, testEvent("Reset"), true, foreign.Handler(b.reset(s, log)))},
 	}
 	if s.Bool("control.enable") { // waits must not use up the room for other pages
 		pages = append(pages, web.Page{Pattern: control.Prefix, Handler: http.HandlerFunc(b.control), Always: true})
@@ -65,8 +67,19 @@ func (b *Embedded) control(w http.ResponseWriter, r *http.Request) {
 	operation, ok := now.Control().OperationOf(r)
 	if !ok {
 		b.entry.audit.AuthenticationFailed(audit.Event{Address: r.RemoteAddr, Listener: "control", Service: "control", Reason: "wrong control_url"})
+	} else {
+		warnOfQuery(b.entry.log, r, "/"+operation, "timeout_ms")
 	}
 	web.Audited(b.entry.audit, testEvent(operation), control.IsAdministrative(operation), now.Control()).ServeHTTP(w, r)
+}
+
+// warnOfQuery logs the query parameters of a request other than the only one that its operation reads.
+func warnOfQuery(log *slog.Logger, r *http.Request, operation, known string) {
+	query := r.URL.Query()
+	if query.Del(known); len(query) > 0 {
+		log.Warn("unknown query parameters have no effect: use "+known, "operation", operation,
+			"parameters", fmt.Sprintf("%.200s", strings.Join(slices.Sorted(maps.Keys(query)), ",")))
+	}
 }
 
 // protectMetrics applies http.metrics.authentication.enable. Describe on the cluster also shows a Kafka

@@ -3,6 +3,7 @@ package services
 import (
 	"context"
 	"fmt"
+	"log/slog"
 	"net/http"
 	"time"
 
@@ -15,11 +16,15 @@ import (
 const resetTimeout = time.Minute
 
 // reset serves POST /reset.
-func (b *Embedded) reset(s *config.Static) http.HandlerFunc {
+func (b *Embedded) reset(s *config.Static, log *slog.Logger) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		if err := ephemeral.CheckReset(s); err != nil {
 			http.Error(w, err.Error(), http.StatusForbidden)
 			return
+		}
+		warnOfQuery(log, r, "/reset", "members")
+		if r.ContentLength > int64(len("null")) { // clients send {} or null in place of no body
+			log.Warn("the body of a request has no effect: use the query members=all", "operation", "/reset")
 		}
 		members := r.URL.Query().Get("members")
 		if members != "" && members != "all" {

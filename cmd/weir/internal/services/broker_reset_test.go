@@ -3,6 +3,8 @@ package services
 import (
 	"log/slog"
 	"net/http"
+	"net/http/httptest"
+	"strings"
 	"testing"
 
 	"weir/config"
@@ -45,6 +47,23 @@ func TestForeignPagesCannotReset(t *testing.T) {
 		resp.Body.Close()
 		if resp.StatusCode != want {
 			t.Errorf("origin %q: status %d, want %d", origin, resp.StatusCode, want)
+		}
+	}
+}
+
+func TestResetWarnsOfOptionsWithoutEffect(t *testing.T) {
+	settings, _, err := config.Resolve(config.FromMap("test", map[string]string{"reset.enable": "true"}))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, c := range []struct{ query, body, want string }{
+		{"?members=all", "{}", ""}, {"?member=all", "", "parameters=member"}, {"", `{"members":"all"}`, "the body"},
+	} {
+		var log strings.Builder
+		r := httptest.NewRequestWithContext(t.Context(), http.MethodPost, "/reset"+c.query, strings.NewReader(c.body))
+		new(Embedded).reset(settings, slog.New(slog.NewTextHandler(&log, nil)))(httptest.NewRecorder(), r)
+		if got := log.String(); !strings.Contains(got, c.want) || c.want == "" && got != "" {
+			t.Errorf("%+v: the log has %q", c, got)
 		}
 	}
 }
