@@ -46,6 +46,8 @@ func TestRedriveSafeguards(t *testing.T) {
 	admin.importText("dead", `{"key":"a","value":{"n":1},"headers":{"__connect.errors.topic":"orders"}}
 		{"key":"b","value":{"n":2},"headers":{"__connect.errors.topic":"orders"}}`)
 	const path = "/topics/dead/redrive?"
+	admin.contains(admin.get("/topics/dead?where=n!=1,000", 200), "Write a number such as 1000")
+	admin.contains(admin.post(path+"where=n!=1,000&action=return", 200), "has a mistaken value", "Write a number such as 1000")
 	admin.contains(admin.post(path+"where=m!=1&action=return", 200), "no record has “m”", "Allow paths that no record has")
 	admin.contains(admin.post(path+"where=m!=1&allow-missing-paths=1", 200), "Would return 2 records")
 	admin.contains(admin.post(path+"where=n=1&action=return", 200), "Returned 1 record")

@@ -18,7 +18,8 @@
 //     from the next run.
 //  5. Progress is exact. At its size limit a partition stops, and nothing is forgotten.
 //  6. If a selected record may have been sent already, or matches only through a path that no record
-//     has, the run stops before its first write.
+//     has, or if a value of the filter is mistaken, the run stops before its first write.
+//  7. An earlier release's progress is converted only for records whose comparison has not changed since.
 //
 // kgo's producer keeps neither 2 nor 4, so this package sends the transactional requests itself.
 //

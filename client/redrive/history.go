@@ -18,7 +18,7 @@ import (
 // Earlier releases kept a legacy group for each filter. It says which offsets the filter has examined,
 // but has only a hash of the filter. A run with the same filter finds the records that were sent by
 // applying it again, and imports them into its own progress. To any other run, each examined record is
-// uncertain until then.
+// uncertain until then. If the comparison has changed for a record, the import never completes.
 type history struct {
 	listed       []string // the source's groups that exist
 	unidentified []string // those whose hash is not that of a destination, with this run's filter or none
@@ -135,10 +135,12 @@ func (p *partition) findUncertain(ctx context.Context) error {
 			return err
 		case isUnidentified && !found.isCurrent:
 			p.uncertain = append(p.uncertain, legacyProgress{found, group})
+		case p.Where != nil && !found.isCurrent:
+			p.repeated = append(p.repeated, legacyProgress{found, group})
 		}
 		p.imported = append(p.imported, found.imported...)
 	}
-	p.uncertain = slices.DeleteFunc(p.uncertain, p.isImported)
+	p.uncertain, p.repeated = slices.DeleteFunc(p.uncertain, p.isImported), slices.DeleteFunc(p.repeated, p.isImported)
 	return nil
 }
 
@@ -171,10 +173,10 @@ func (p *partition) routeOf(ctx context.Context, to string) (r route, err error)
 }
 
 // recall reports whether a run with another value of To has sent a dead letter to the same topic, and
-// whether an earlier release has done so if the letter matches the filter.
-func (p *partition) recall(ctx context.Context, offset int64, from origin) (wasSent, wasSentIfMatching bool, err error) {
+// returns the group of an earlier release that has done so if the letter matches the filter, or "".
+func (p *partition) recall(ctx context.Context, offset int64, from origin) (wasSent bool, examiner string, err error) {
 	if p.Again {
-		return false, false, nil
+		return false, "", nil
 	}
 	all := []string{p.To}
 	if from.topic != "" && (p.To == "" || p.To == from.topic) {
@@ -183,11 +185,13 @@ func (p *partition) recall(ctx context.Context, offset int64, from origin) (wasS
 	for _, to := range all {
 		r, err := p.routeOf(ctx, to)
 		if err != nil {
-			return false, false, err
+			return false, "", err
 		}
-		wasSent, wasSentIfMatching = wasSent || r.current.handled(offset), wasSentIfMatching || r.sameFilter.handled(offset)
+		if wasSent = wasSent || r.current.handled(offset); r.sameFilter.handled(offset) {
+			examiner = r.sameFilter.group
+		}
 	}
-	return wasSent, wasSentIfMatching, nil
+	return wasSent, examiner, nil
 }
 
 // needsImport reports whether this command has a legacy group that no run has imported. It leaves an
@@ -217,14 +221,21 @@ func (r *run) convert(ctx context.Context, all []*partition) error {
 	return nil
 }
 
-// leaveUncertain handles a record that the legacy group has examined, if the filter now fails on it.
+// errChanged is why a record stays uncertain although the filter is the same.
+var errChanged = errors.New("this release compares the record differently")
+
+// leaveUncertain handles a record that the legacy group has examined, if the filter now fails on it or has changed.
 func (p *partition) leaveUncertain(offset int64, cause error) {
 	if p.isImportIncomplete || errors.Is(cause, errGone) { // without its original, no run can send it
 		return
 	}
 	p.isImportIncomplete = true
+	advice := fmt.Sprintf("Fix the cause at offset %d, and repeat this redrive: %v", offset, cause)
+	if errors.Is(cause, errChanged) {
+		advice = fmt.Sprintf("It is unknown whether offset %d was returned, because %v.", offset, cause)
+	}
 	p.note("The progress of an earlier release in partition %d cannot be converted, so other filters still stop "+
-		"there. Fix the cause at offset %d, and repeat this redrive: %v", p.id, offset, cause)
+		"there. %s", p.id, advice)
 }
 
 // completeImport marks the legacy group of this command as imported, after the run has read the partition.

@@ -51,7 +51,8 @@ type partition struct {
 	// The history of this partition.
 	routes             map[string]route // by value of To
 	uncertain          []legacyProgress
-	imported           []digest // by any group
+	repeated           []legacyProgress // not imported, and of this run's filter or none
+	imported           []digest         // by any group
 	isImportIncomplete bool
 }
 

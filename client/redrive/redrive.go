@@ -48,6 +48,8 @@ var (
 	// ErrMissingPath means that records match only because no record has a path of the filter in its
 	// value. Options.AllowMissingPaths overrides it.
 	ErrMissingPath = errors.New("the filter may be misspelled")
+	// ErrMistakenValue means that a value of the filter does not have the type of its field.
+	ErrMistakenValue = errors.New("the filter has a mistaken value")
 	// ErrProgressFull means that a partition has stopped, because its progress cannot record more.
 	ErrProgressFull = errors.New("the progress has reached its size limit")
 )
@@ -103,7 +105,11 @@ func Run(ctx context.Context, c *client.Client, o Options) (Result, error) {
 		history:   history{fetched: map[string]committed{}},
 		result:    Result{Group: groupOf(&Options{Source: o.Source, To: o.To}), Returned: map[string]int64{}}}
 	err := r.run(ctx)
-	r.result.Notes = append(r.result.Notes, o.Where.Hints()...)
+	for _, hint := range o.Where.Hints() {
+		if err == nil || !strings.Contains(err.Error(), hint) {
+			r.result.Notes = append(r.result.Notes, hint)
+		}
+	}
 	return r.result, errors.Join(append(r.skipped, err)...)
 }
 

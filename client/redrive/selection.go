@@ -24,14 +24,15 @@ const (
 // decide writes nothing. An error stops the run.
 func (p *partition) decide(ctx context.Context, dead *kgo.Record) (v verdict, l letter, err error) {
 	from := originOf(dead.Headers)
-	wasSent, wasSentIfMatching, err := p.recall(ctx, dead.Offset, from)
+	wasSent, examiner, err := p.recall(ctx, dead.Offset, from)
 	if wasSent || err != nil {
 		return sentEarlier, l, err
 	}
-	needsMissing := false
+	wasSentIfMatching, needsMissing, hasChanged := examiner != "", false, false
 	l.out, l.err = p.prepare(ctx, dead, from, func(r where.Record) bool {
 		ok := p.Where.Match(r)
 		needsMissing = ok && len(p.missing) > 0 && !p.Where.MatchWithout(r, p.missing)
+		hasChanged = wasSentIfMatching && p.Where.HasChanged(r)
 		return ok
 	})
 	switch {
@@ -39,6 +40,11 @@ func (p *partition) decide(ctx context.Context, dead *kgo.Record) (v verdict, l 
 		return v, l, ctx.Err()
 	case l.err != nil && wasSentIfMatching:
 		return examinedOnly, l, nil
+	case hasChanged && l.out != nil && !p.onlyConverts:
+		return v, l, fmt.Errorf("%w: an earlier release of Weir has applied this filter to offset %d of partition %d, but %w. "+
+			"To accept duplicates, delete its group %s", ErrUncertain, dead.Offset, p.id, errChanged, examiner)
+	case hasChanged:
+		return examinedOnly, letter{err: errChanged}, nil
 	case p.onlyConverts && !wasSentIfMatching:
 		return excluded, l, nil
 	case l.err != nil:
@@ -76,17 +82,22 @@ func describePaths(paths []*where.Path) (text string) {
 	return text
 }
 
-// vet returns the errors of decide before the first write. It reads records only if there can be any.
+// vet returns a mistaken value and the errors of decide before the first write. It reads records only for
+// as long as there can be any.
 func (r *run) vet(ctx context.Context, all []*partition) error {
-	if !r.AllowMissingPaths && slices.ContainsFunc(all, func(p *partition) bool { return p.todo[0].From < p.end }) {
+	if !slices.ContainsFunc(all, func(p *partition) bool { return p.todo[0].From < p.end }) {
+		return ctx.Err()
+	}
+	if !r.AllowMissingPaths {
 		r.missing = r.Where.NegatedValuePaths()
 	}
-	// Records that were sent earlier count too: they show that a path is not misspelled.
+	// Records that were sent earlier count too: they show that a path is not misspelled, and which type it has.
+	isOpen := func() bool { return len(r.missing) > 0 || !r.Where.IsProven() }
 	for _, p := range all {
-		err := p.scan(ctx, pendingFrom(p.bounds.Start), func() bool { return len(r.missing) > 0 }, func(dead *kgo.Record) error {
+		err := p.scan(ctx, pendingFrom(p.bounds.Start), isOpen, func(dead *kgo.Record) error {
 			// A record that cannot be decoded proves no path. The run reports it later.
 			_, _ = r.prepare(ctx, dead, originOf(dead.Headers), func(decoded where.Record) bool {
-				r.Where.Match(decoded) // so that its hints cover these records, if the run stops at an earlier one
+				r.Where.Match(decoded) // for CheckTypes, and so that the hints cover these records if the run stops
 				r.missing = slices.DeleteFunc(r.missing, func(path *where.Path) bool { return len(path.Values(decoded)) > 0 })
 				return false
 			})
@@ -96,10 +107,13 @@ func (r *run) vet(ctx context.Context, all []*partition) error {
 			return err
 		}
 	}
+	if err := r.Where.CheckTypes(); err != nil {
+		return fmt.Errorf("%w: %w", ErrMistakenValue, err)
+	}
 	for _, p := range all {
-		last := int64(-1)
+		last, legacy := int64(-1), slices.Concat(p.uncertain, p.repeated)
 		err := p.scan(ctx, slices.Clone(p.todo), func() bool {
-			return len(r.missing) > 0 || slices.ContainsFunc(p.uncertain, func(l legacyProgress) bool { return last < l.unsent.next() })
+			return len(r.missing) > 0 || slices.ContainsFunc(legacy, func(l legacyProgress) bool { return last < l.unsent.next() })
 		}, func(dead *kgo.Record) error {
 			last = dead.Offset
 			_, _, err := p.decide(ctx, dead)

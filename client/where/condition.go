@@ -5,95 +5,162 @@ import (
 	"time"
 )
 
-// condition compares a field with a text, a number or a time.
+// condition compares a field with a value.
 type condition struct {
 	path     *Path
 	operator string
-	value    string // in lower case for ~
-	isQuoted bool
-	isNumber bool
-	number   number
-
-	timeKind timeKind
-	instant  time.Time
+	value    operand // in lower case for ~
+	*evidence
 }
 
-// scalar is the type of a field that can be compared.
-type scalar uint8
+// method is a way to compare two operands.
+type method uint8
 
 const (
-	aString scalar = iota
-	aNumber
-	aKeyword // true, false or null
+	byNumber method = iota
+	byTime
+	byKeyword
+	byNotation // as strings, if both write a time in the same way
+	byBytes
+	byGuess // as strings, although the types differ
+	never
+	ignore // never, and that is no surprise
 )
 
-// isMetBy also reports whether the field's type allows the comparison. A null does.
-func (c *condition) isMetBy(text string, kind scalar) (met, isComparable bool) {
-	switch c.operator {
-	case "~":
-		return ContainsString(text, c.value), true
-	case "=":
-		if met = c.equals(text, kind); !met && c.isNumber && !c.isQuoted && hasDate(text) {
-			_, isTime := c.orderInTime(text)
-			return false, isTime
-		}
-		return met, met || kind != aNumber || c.isNumber || c.isQuoted || c.value == "null" || c.canOrder(text, kind)
-	case "!=":
-		return !c.equals(text, kind), true
-	}
-	switch order, ok := c.order(text, kind); {
-	case !ok:
-		return false, kind == aKeyword && text == "null"
-	case order == 0:
-		return strings.HasSuffix(c.operator, "="), true
-	default:
-		// As a string, "yesterday" follows every date.
-		isWord := hasDate(text) && c.value != "" && c.value[0] > '9'
-		return order < 0 == (c.operator[0] == '<'), !isWord
-	}
+// comparisons decides how a field is compared with a value. The first row with both types applies.
+var comparisons = [...]struct {
+	field, value    kind
+	equality, order method
+}{
+	{aNull, aNull, byKeyword, ignore},
+	{aNull, anyKind, ignore, ignore},
+	{anyKind, aNull, byKeyword, byGuess},
+
+	{aBoolean, aBoolean, byKeyword, byBytes},
+	{aBoolean, aNumber | aTime, byGuess, never},
+	{aBoolean, anyKind, byGuess, byGuess},
+
+	{aNumber, aNumber, byNumber, byNumber},
+	{aNumber, aTime, byTime, byTime},
+	{aNumber, aNumberText, never, never},
+	{aNumber, aBoolean, byGuess, byGuess},
+	{aNumber, anyKind, byBytes, byGuess},
+
+	{aTimestamp, aNumber | aTime, byTime, byTime},
+	{aTimestamp, aDateText, byNotation, byNotation},
+	{aTimestamp, anyKind, byGuess, never},
+
+	{aDateText, aNumber | aTimestamp, byBytes, byNotation},
+	{aClock, aNumber | aClock, byBytes, byNotation},
+	{aNumberText, aNumber, byGuess, byGuess},
+	{aDigitText, aNumber | aDuration, byBytes, byGuess},
+	{aText, aNumberText, byGuess, byGuess},
+	{anyKind, aBoolean, byGuess, byBytes},
+	{anyKind, aTimestamp, byGuess, never},
+	{anyKind, aNumber | aTime, byBytes, never},
+	{anyKind, anyKind, byBytes, byBytes},
 }
 
-func (c *condition) canOrder(text string, kind scalar) bool {
-	_, ok := c.order(text, kind)
-	return ok
-}
+// fit is what a comparison says about the condition's value.
+type fit uint8
 
-// equals takes the string "12.50" for the number 12.5, but identifiers such as "007" and "1e3" for text.
-func (c *condition) equals(text string, kind scalar) bool {
-	if order, ok := c.orderInTime(text); ok && (!c.isQuoted || kind == aNumber) {
-		return order == 0
-	}
-	if text == c.value || !c.isNumber {
-		return text == c.value
-	}
-	n, ok := parseNumber(text)
-	return ok && (kind == aNumber || !c.isQuoted && n.isPlain && c.number.isPlain) && n.compare(&c.number) == 0
-}
+const (
+	typed    fit = iota // it has the field's type
+	textual             // both are text
+	guessed             // it has another type, but there is a result
+	mismatch            // it has another type, so the field meets only !=
+	absent              // the field is null, and meets only !=
+)
 
-// order compares a field with the condition's value, if they are comparable. Neither null nor "n/a"
-// is greater than 250, but "2026-05-01" is greater than 2026.
-func (c *condition) order(text string, kind scalar) (order int, ok bool) {
-	if order, ok := c.orderInTime(text); ok {
-		return order, true
-	}
-	if c.timeKind == relative && hasDate(text) { // as a string, every date of this century follows 1h
-		return 0, false
-	}
-	if c.isNumber {
-		if n, ok := parseNumber(text); ok {
-			return n.compare(&c.number), true
-		}
-		// Only a year or an hour is the beginning of a time.
-		digits, rest := cutDigits(text)
-		isTime := hasDate(text) || len(digits) == 2 && len(rest) >= len(":30:00") && rest[0] == ':' && rest[3] == ':'
-		if !c.isQuoted && (digits == "" || isTime && len(c.value) > len(digits)) {
-			return 0, false
-		}
-	}
-	return strings.Compare(text, c.value), kind == aString || text == c.value
-}
+func (c *condition) isEquality() bool { return c.operator == "=" || c.operator == "!=" }
 
 // isNotNull reports whether c is "!= null", which objects and arrays meet too. c can be nil.
 func (c *condition) isNotNull() bool {
-	return c != nil && c.operator == "!=" && c.value == "null"
+	return c != nil && c.operator == "!=" && c.value.kind == aNull
+}
+
+// isMetBy parses a field, and compares it with the value.
+func (c *condition) isMetBy(field *operand) (bool, fit) {
+	if c.operator == "~" {
+		return ContainsString(field.text, c.value.text), typed
+	}
+	if field.text == c.value.text {
+		return c.accepts(0), typed
+	}
+	field.parse(c.value.time.Location())
+	order, fit := c.compare(field)
+	if fit >= mismatch {
+		return c.operator == "!=", fit
+	}
+	return c.accepts(order), fit
+}
+
+// accepts reports whether the operator holds for the result of a comparison.
+func (c *condition) accepts(order int) bool {
+	switch {
+	case c.isEquality():
+		return order == 0 == (c.operator == "=")
+	case order == 0:
+		return strings.HasSuffix(c.operator, "=")
+	}
+	return order < 0 == (c.operator[0] == '<')
+}
+
+// compare applies the table, and then the value's quotation marks. They ask for exactly one string, and
+// for the order of bytes where the types have none.
+func (c *condition) compare(field *operand) (int, fit) {
+	value, asText := &c.value, strings.Compare(field.text, c.value.text)
+	if value.isString && field.isString && c.isEquality() {
+		return asText, textual
+	}
+	order, fit := c.compareBy(c.methodFor(field.kind), field)
+	switch {
+	case !value.isString || fit != guessed && fit != mismatch:
+		return order, fit
+	case c.isEquality():
+		return asText, guessed
+	case !field.isString, value.kind == aTimestamp, value.kind&aTime != 0 && field.kind == aDateText:
+		return order, fit
+	case field.kind&(aBoolean|aNumber|aTimestamp) != 0:
+		return asText, guessed
+	}
+	return asText, textual
+}
+
+func (c *condition) methodFor(field kind) method {
+	for i := range comparisons {
+		if row := &comparisons[i]; row.field&field != 0 && row.value&c.value.kind != 0 {
+			if c.isEquality() {
+				return row.equality
+			}
+			return row.order
+		}
+	}
+	return never
+}
+
+func (c *condition) compareBy(m method, field *operand) (int, fit) {
+	value, asText := &c.value, strings.Compare(field.text, c.value.text)
+	switch {
+	case m == ignore:
+		return 0, absent
+	case m == byKeyword && field.kind == value.kind && (field.kind == aNull || strings.EqualFold(field.text, value.text)):
+		return 0, typed
+	case m == byKeyword:
+		return asText, typed
+	case m == byNumber && c.isEquality() && field.isString && !(field.number.isPlain && value.number.isPlain):
+		return asText, typed // "12.50" is a number, but "007" and "1e3" are identifiers
+	case m == byNumber:
+		return field.number.compare(&value.number), typed
+	case m == byTime:
+		return c.compareTimes(field)
+	case m == byNotation && c.hasNotationOf(field):
+		c.noteLaterTime(field, time.Time{})
+		return asText, typed
+	case m == byBytes && field.isString:
+		return asText, textual
+	case m == byGuess && field.isString:
+		return asText, guessed
+	}
+	return 0, mismatch
 }

@@ -35,11 +35,10 @@ func (f *Filter) add(c condition) {
 	} else {
 		f.paths = append(f.paths, c.path)
 	}
-	if c.operator == "~" {
-		c.value = strings.ToLower(c.value)
+	if c.evidence = new(evidence); c.operator == "~" {
+		c.value.text = strings.ToLower(c.value.text)
 	} else {
-		c.number, c.isNumber = parseNumber(c.value)
-		c.readTime(time.Now())
+		c.value.parseValue(time.Now())
 	}
 	last := len(f.anyOf) - 1
 	f.anyOf[last] = append(f.anyOf[last], c)
@@ -48,12 +47,23 @@ func (f *Filter) add(c condition) {
 // SetNow replaces the time and the zone in which values such as 10m and 14:30 are read. The default is
 // this machine's. It must precede Match.
 func (f *Filter) SetNow(now time.Time) {
+	for c := range f.conditions {
+		if c.operator != "~" {
+			c.value.parseValue(now)
+		}
+	}
+}
+
+// conditions iterates over all conditions. f can be nil.
+func (f *Filter) conditions(yield func(*condition) bool) {
 	if f == nil {
 		return
 	}
 	for _, all := range f.anyOf {
 		for i := range all {
-			all[i].readTime(now)
+			if !yield(&all[i]) {
+				return
+			}
 		}
 	}
 }
@@ -67,10 +77,11 @@ func (f *Filter) MatchWithout(r Record, paths []*Path) bool {
 		return true
 	}
 	set(&f.scanned)
-	// Evaluation can skip all paths but the first, and Hints must not report them as missing.
-	for _, p := range f.paths[1:] {
-		if !p.seen.Load() {
-			(&walker{path: p}).record(&r)
+	// Evaluation can skip all conditions but the first, and Hints must not judge them by a few records.
+	first := &f.anyOf[0][0]
+	for c := range f.conditions {
+		if c != first && len(paths) == 0 && !c.isProven.Load() {
+			(&walker{path: c.path, condition: c, weighs: true}).record(&r)
 		}
 	}
 	mayBeInvalid, uncompared := false, false
@@ -81,8 +92,9 @@ func (f *Filter) MatchWithout(r Record, paths []*Path) bool {
 			if slices.Contains(paths, c.path) {
 				return false
 			}
-			w := walker{path: c.path, condition: c}
+			w := walker{path: c.path, condition: c, weighs: c == first && len(paths) == 0}
 			met := w.record(&r)
+			c.noteSurprise(&w, met)
 			isField := c.path.root == inValue && !w.isWhole
 			if !met {
 				mayBeInvalid, uncompared = mayBeInvalid || isField && !w.reached, uncompared || w.uncompared
@@ -162,10 +174,7 @@ func (f *Filter) Paths() []*Path {
 // NegatedValuePaths returns the Paths in the value that have a condition with !=, the only operator
 // that a missing field meets.
 func (f *Filter) NegatedValuePaths() (paths []*Path) {
-	if f == nil {
-		return nil
-	}
-	for _, c := range slices.Concat(f.anyOf...) {
+	for c := range f.conditions {
 		if c.operator == "!=" && c.path.root == inValue && !slices.Contains(paths, c.path) {
 			paths = append(paths, c.path)
 		}
@@ -175,11 +184,8 @@ func (f *Filter) NegatedValuePaths() (paths []*Path) {
 
 // CheckValues rejects a condition without a value, which an unset shell variable leaves behind.
 func (f *Filter) CheckValues() error {
-	if f == nil {
-		return nil
-	}
-	for _, c := range slices.Concat(f.anyOf...) {
-		if c.value == "" && (!c.isQuoted || c.operator == "~") {
+	for c := range f.conditions {
+		if c.value.text == "" && (!c.value.isString || c.operator == "~") {
 			return invalid(`“%s %s” has no value. To compare with empty text, use = "" or != "".`, c.path, c.operator)
 		}
 	}
@@ -196,8 +202,8 @@ func (f *Filter) uses(r root) bool {
 	return slices.ContainsFunc(f.Paths(), func(p *Path) bool { return p.root == r })
 }
 
-// Hints describes the paths that the records so far did not have, or had in another case, and what
-// could not be parsed or compared.
+// Hints describes the paths that the records so far did not have, or had in another case, what
+// could not be parsed or compared, and results that may surprise.
 func (f *Filter) Hints() []string {
 	if f == nil || !f.scanned.Load() {
 		return nil
@@ -212,12 +218,16 @@ func (f *Filter) Hints() []string {
 		if !p.seen.Load() {
 			hints = append(hints, "No scanned record has “"+p.text+"”."+p.advice)
 		}
-		if hint := p.mismatch.Load(); hint != nil && f.uncompared.Load() > 0 {
-			hints = append(hints, *hint)
+	}
+	for c := range f.conditions {
+		for _, hint := range c.hints(f.uncompared.Load() > 0) {
+			if !slices.Contains(hints, hint) {
+				hints = append(hints, hint)
+			}
 		}
-		if hint := p.zone.Load(); hint != nil {
-			hints = append(hints, *hint)
-		}
+	}
+	if err := f.CheckValues(); err != nil {
+		hints = append(hints, err.Error())
 	}
 	if f.unparsed.Load() > 0 {
 		hints = append(hints, "Some values are not JSON, so they have no fields. To search their text, use “@value ~ text”.")
@@ -226,7 +236,8 @@ func (f *Filter) Hints() []string {
 }
 
 // String returns the filter with normalized spaces, operators and quotation marks. Package redrive
-// derives group ids from it, so a change of the format would send records twice.
+// derives group ids from it, so a change of the format would send records twice. Filters with
+// the same String differ only in records for which HasChanged is true.
 func (f *Filter) String() string {
 	if f == nil {
 		return ""
@@ -235,9 +246,9 @@ func (f *Filter) String() string {
 	for _, all := range f.anyOf {
 		var parts []string
 		for _, c := range all {
-			value := c.value
-			isInstant := c.timeKind == withOffset && value[dateLength] == 'T'
-			if !c.isNumber && !isInstant || c.isQuoted {
+			value := c.value.text
+			_, isNumber := parseNumber(value)
+			if _, isInstant := parseInstant(value); !isNumber && !isInstant || c.value.isString || c.operator == "~" {
 				value = strconv.Quote(value)
 			}
 			parts = append(parts, c.path.String()+" "+c.operator+" "+value)

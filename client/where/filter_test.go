@@ -129,7 +129,8 @@ func FuzzFilter(f *testing.F) {
 			return
 		}
 		r := Record{Key: data, Value: data, Headers: []kgo.RecordHeader{{Key: "type", Value: data}}}
-		if again := mustParse(t, filter.String()); again.String() != filter.String() || again.Match(r) != filter.Match(r) {
+		if again := mustParse(t, filter.String()); again.String() != filter.String() ||
+			again.Match(r) != filter.Match(r) && !again.HasChanged(r) && !filter.HasChanged(r) {
 			t.Errorf("%s differs from %s", again, text)
 		}
 		for _, p := range filter.Paths() {

@@ -17,7 +17,6 @@ type jsonText string
 func (t jsonText) isObject() bool { return t != "" && t[0] == '{' }
 func (t jsonText) isList() bool   { return t != "" && t[0] == '[' }
 func (t jsonText) isString() bool { return t != "" && t[0] == '"' }
-func (t jsonText) isNumber() bool { return t != "" && (t[0] == '-' || '0' <= t[0] && t[0] <= '9') }
 
 // cutValue returns the next value or name, and what follows. The value is "" at the end of an
 // object or a list.

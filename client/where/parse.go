@@ -69,7 +69,7 @@ func parseCondition(text string) (c condition, rest string, err error) {
 		if length == 0 {
 			return c, "", invalid("The quotation mark before “%s” is not closed.", rest[1:])
 		}
-		c.value, c.isQuoted = value, true
+		c.value = operand{text: value, isString: true}
 		return c, strings.TrimSpace(rest[length:]), nil
 	}
 	end := 0
@@ -79,11 +79,14 @@ func parseCondition(text string) (c condition, rest string, err error) {
 		}
 		end++
 	}
-	c.value = strings.TrimSpace(rest[:end])
-	if second := operatorAt(c.value); second >= 0 {
+	c.value.text = strings.TrimSpace(rest[:end])
+	if c.value.text == "" && strings.ContainsAny(c.operator, "<>") {
+		return c, "", invalid("“%s %s” has no value. Enter a number, a time or text to compare with.", c.path, c.operator)
+	}
+	if second := operatorAt(c.value.text); second >= 0 {
 		whole := text[:len(text)-len(rest)+end]
 		return c, "", invalid("“%s” has a second “%s”. Put “and” or “or” between two conditions, or put the value in "+
-			"quotation marks.", whole, c.value[second:second+1])
+			"quotation marks.", whole, c.value.text[second:second+1])
 	}
 	return c, rest[end:], nil
 }

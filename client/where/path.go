@@ -2,12 +2,10 @@ package where
 
 import (
 	"errors"
-	"fmt"
 	"slices"
 	"strconv"
 	"strings"
 	"sync/atomic"
-	"time"
 
 	"weir/internal/fieldpath"
 )
@@ -35,8 +33,6 @@ type Path struct {
 
 	seen      atomic.Bool
 	spellings []atomic.Pointer[string] // hints, by the step whose name a record has in another case
-	mismatch  atomic.Pointer[string]   // a hint about the first field that could not be compared
-	zone      atomic.Pointer[string]   // see noteZone
 }
 
 // ParsePath parses the left side of a condition, such as items[0].sku, @key or @headers.type.
@@ -120,22 +116,6 @@ func (p *Path) Values(r Record) []string {
 	w := walker{path: p, collects: true}
 	w.record(&r)
 	return w.values
-}
-
-// noteMismatch remembers a field that a condition cannot be compared with.
-func (p *Path) noteMismatch(c *condition, field string) {
-	if p.mismatch.Load() == nil {
-		p.mismatch.Store(new(fmt.Sprintf("“%s” has values such as %.40q, which cannot be compared with “%s”.",
-			p.text, strings.Clone(field), c.value)))
-	}
-}
-
-// noteZone remembers a field for which the condition has another result as a string than in the user's zone.
-func (p *Path) noteZone(c *condition, field string) {
-	if p.zone.Load() == nil {
-		p.zone.Store(new(fmt.Sprintf("“%s” is compared in the time zone of values such as “%s”. For your time zone, write %s.",
-			p.text, strings.Clone(field), c.instant.Format(time.RFC3339Nano))))
-	}
 }
 
 // noteSpelling remembers a record's name for the first n of the remaining steps.

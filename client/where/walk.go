@@ -20,10 +20,15 @@ type walker struct {
 	path      *Path
 	condition *condition // nil to visit all fields
 	collects  bool
+	weighs    bool // adds the fields to the condition's evidence
+	audits    bool // compares as release 0ec3bf5 did too
 
 	values     []string // if collects is set
 	reached    bool     // the record has the path
 	uncompared bool     // a field has a type that the condition cannot be compared with
+	wasMissing bool     // an object has lacked a name of the path
+	wasEqual   bool     // a field has failed !=
+	hasChanged bool     // release 0ec3bf5 may have had another result; complete only if audits is set
 	isWhole    bool     // the path has selected the value itself, which need not be JSON
 	isWild     bool     // below a wildcard, where most values are expected to lack the field
 	length     int      // of the whole path, if it starts in the value
@@ -47,7 +52,7 @@ func (w *walker) record(r *Record) (met bool) {
 			}
 		}
 		if w.isWhole = p.isWhole && !w.reached; w.isWhole {
-			met = w.bytes(r.Value, p.steps[1:])
+			met, w.hasChanged = w.bytes(r.Value, p.steps[1:]), true
 		} else {
 			met = w.standard(r.standard[records.Value], met)
 		}
@@ -66,6 +71,7 @@ func (w *walker) standard(form func() []byte, met bool) bool {
 		return met
 	}
 	if other := w.value(trimJSON(form()), w.path.steps, 0); w.reached {
+		w.hasChanged = true
 		return other
 	}
 	return met
@@ -73,6 +79,7 @@ func (w *walker) standard(form func() []byte, met bool) bool {
 
 // missing is the result for a field that does not exist.
 func (w *walker) missing() bool {
+	w.wasMissing = w.wasMissing || !w.isWild
 	return !w.isWild && w.condition != nil && w.condition.operator == "!="
 }
 
@@ -83,17 +90,34 @@ func (w *walker) reach(text string) {
 	}
 }
 
-func (w *walker) scalar(text string, kind scalar) bool {
+func (w *walker) scalar(text string, isString bool) bool {
 	w.reach(text)
-	if w.condition == nil {
+	c := w.condition
+	if c == nil {
 		return false
 	}
-	met, isComparable := w.condition.isMetBy(text, kind)
-	if !isComparable {
-		w.uncompared = true
-		w.path.noteMismatch(w.condition, text)
+	field := operand{text: text, isString: isString}
+	met, fit := c.isMetBy(&field)
+	if w.weighs {
+		c.weigh(&field, fit, met)
 	}
+	if fit == mismatch && !met {
+		w.uncompared = true
+		c.noteMisfit(&c.omitted, &field)
+	}
+	w.wasEqual = w.wasEqual || !met && c.operator == "!="
+	w.hasChanged = w.hasChanged || w.audits && met != c.wasMetBy(&field)
 	return met
+}
+
+// container is the result for a whole object or list.
+func (w *walker) container() bool {
+	if !w.condition.isNotNull() {
+		return false
+	}
+	set(&w.condition.isProven)
+	w.hasChanged = w.hasChanged || w.condition.value.text != "null"
+	return true
 }
 
 // formatOf returns the serializer that a path such as @key.double ends with, or "".
@@ -106,12 +130,9 @@ func formatOf(steps []fieldpath.Step) serializer.Format {
 
 // deserialized compares data of one of Kafka's serializers.
 func (w *walker) deserialized(data []byte, f serializer.Format) bool {
-	text, ok, kind := w.scratch.get(), false, aNumber
-	if f == serializer.UUID {
-		kind = aString
-	}
+	text, ok := w.scratch.get(), false
 	*text, ok = f.Append(*text, data)
-	return ok && w.scalar(asString(*text), kind)
+	return ok && w.scalar(asString(*text), f == serializer.UUID)
 }
 
 // bytes walks a key, a header's value or a whole value, which need not be JSON.
@@ -119,11 +140,12 @@ func (w *walker) bytes(data []byte, steps []fieldpath.Step) bool {
 	text := trimJSON(data)
 	switch {
 	case formatOf(steps) != "" && !((text.isObject() || text.isList()) && beginsWithJSON(data)):
+		w.hasChanged = true
 		return w.deserialized(data, formatOf(steps))
 	case len(steps) > 0:
 		return w.value(text, steps, 0) && beginsWithJSON(data)
 	case data == nil:
-		return w.scalar("null", aKeyword)
+		return w.scalar("null", false)
 	case text.isString() && text.skipString(0) == len(text) && text[len(text)-1] == '"',
 		text.isObject() && text.unwrap() != "":
 		return w.value(text, nil, 0)
@@ -131,7 +153,7 @@ func (w *walker) bytes(data []byte, steps []fieldpath.Step) bool {
 	if f := serializer.Guess(data); f != "" {
 		return w.deserialized(data, f)
 	}
-	return w.scalar(asString(data), aString)
+	return w.scalar(asString(data), true)
 }
 
 // headers walks all headers that have the best matching name. All of them must meet !=, so that it
@@ -154,7 +176,7 @@ func (w *walker) headers(all []kgo.RecordHeader, steps []fieldpath.Step) bool {
 		if !isAny && matchName(h.Key, steps) != best {
 			continue
 		}
-		if !best.isExact && !best.isJSONName {
+		if w.hasChanged = w.hasChanged || best.isJSONName; !best.isExact && !best.isJSONName {
 			w.path.noteSpelling(steps, best.steps, h.Key)
 		}
 		if met := w.bytes(h.Value, steps[best.steps:]); met != needsAll {
@@ -175,11 +197,9 @@ func (w *walker) value(v jsonText, steps []fieldpath.Step, depth int) bool {
 	case len(steps) > 0:
 		return false
 	case v.isString():
-		return w.scalar(v.plain(&w.scratch), aString)
-	case v.isNumber():
-		return w.scalar(string(v), aNumber)
+		return w.scalar(v.plain(&w.scratch), true)
 	}
-	return w.scalar(string(v), aKeyword)
+	return w.scalar(string(v), false)
 }
 
 // list walks the element that the next step selects. If that is a name, it walks all elements.
@@ -188,7 +208,7 @@ func (w *walker) list(v jsonText, steps []fieldpath.Step, depth int) bool {
 	switch {
 	case len(steps) == 0:
 		if w.reach(string(v)); w.condition == nil || w.condition.isNotNull() {
-			return w.condition != nil
+			return w.container()
 		}
 	case steps[0].Kind == fieldpath.AnyMember, steps[0].Kind == fieldpath.AnyName:
 		steps = steps[1:]
@@ -200,14 +220,15 @@ func (w *walker) list(v jsonText, steps []fieldpath.Step, depth int) bool {
 			}
 		}
 	}
+	// One element suffices, but noteSurprise needs to know whether another one fails !=.
+	readsAll := w.condition != nil && w.condition.operator == "!=" && w.condition.notes[inList].Load() == nil
+	met := false
 	element, rest := v[1:].cutValue()
-	for i := 0; element != ""; i++ {
-		if (index < 0 || i == index) && w.value(element, steps, depth) {
-			return true
-		}
+	for i := 0; element != "" && (!met || readsAll); i++ {
+		met = (index < 0 || i == index) && w.value(element, steps, depth) || met
 		element, rest = rest.cutValue()
 	}
-	return false
+	return met
 }
 
 func (w *walker) object(v jsonText, steps []fieldpath.Step, depth int) bool {
@@ -216,7 +237,7 @@ func (w *walker) object(v jsonText, steps []fieldpath.Step, depth int) bool {
 	}
 	if len(steps) == 0 {
 		w.reach(string(v))
-		return w.condition.isNotNull()
+		return w.container()
 	}
 	if kind := steps[0].Kind; kind != fieldpath.Field && kind != fieldpath.Index {
 		wasWild := w.isWild
@@ -275,6 +296,7 @@ func (w *walker) find(object jsonText, steps []fieldpath.Step) (field jsonText, 
 			best, bestName, field = m, name, value
 		}
 	}
+	w.hasChanged = w.hasChanged || best.isJSONName
 	if best.steps > 0 && !best.isExact && !best.isJSONName {
 		w.path.noteSpelling(steps, best.steps, bestName.plain(&w.scratch))
 	}

@@ -61,4 +61,6 @@ func TestWhereAcceptsWhatDecodePrints(t *testing.T) {
 	s.ok("plain", "produce payments")
 	s.expect(0, "omitted 1 record that could not be parsed, and 2 records that could not be compared", "",
 		"consume payments --where amount>1,000")
+	s.expect(0, "Write a number such as 1000", "", "consume payments --where amount!=1,000")
+	s.expect(1, "has no value", "", "consume payments --where amount>")
 }
