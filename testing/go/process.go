@@ -2,6 +2,7 @@ package weirtest
 
 import (
 	"bufio"
+	"bytes"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -50,7 +51,7 @@ func (o Options) command(log io.Writer) *exec.Cmd {
 		args = append(args, "--set", name+"="+value)
 	}
 	cmd := exec.Command(o.Binary, append(args, o.Args...)...)
-	cmd.Stderr, cmd.Env, cmd.WaitDelay = log, []string{}, stopTimeout
+	cmd.Stderr, cmd.Env, cmd.WaitDelay = io.MultiWriter(log, &configWarnings{}), []string{}, stopTimeout
 	for _, variable := range os.Environ() {
 		name, _, _ := strings.Cut(variable, "=")
 		isConfig := strings.HasPrefix(name, "KAFKA_") || strings.HasPrefix(name, "WEIR_") || name == "CLUSTER_ID"
@@ -102,6 +103,21 @@ func Launch(o Options) (*Broker, error) {
 	}
 	_ = b.stop() // ProcessState has the result
 	return nil, fmt.Errorf("%s %s (%v):\n%s", cmd.Path, reason, cmd.ProcessState, b.Log())
+}
+
+// configWarnings copies the log's lines about mistaken configs to standard error, because they matter to
+// tests that pass too.
+type configWarnings struct{ rest []byte }
+
+func (w *configWarnings) Write(p []byte) (int, error) {
+	lines := bytes.Split(append(w.rest, p...), []byte("\n"))
+	w.rest = lines[len(lines)-1]
+	for _, line := range lines[:len(lines)-1] {
+		if bytes.Contains(line, []byte("WARN")) && bytes.Contains(line, []byte("(set by ")) {
+			fmt.Fprintf(os.Stderr, "weirtest: %s\n", line)
+		}
+	}
+	return len(p), nil
 }
 
 // tail keeps the last maxLogBytes of a log.

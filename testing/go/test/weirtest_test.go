@@ -210,3 +210,17 @@ func TestReadableRecords(t *testing.T) {
 	r := kafka.Read(weirtest.Query{Topic: "orders", Form: "readable"})[0]
 	wantText(t, fmt.Sprintf("%s %x %s", r.Key, r.Value[5:], r.ReadableValue), `a 0e {"order_id":7}`)
 }
+
+func TestMisspelledConfigWarns(t *testing.T) {
+	file, err := os.Create(filepath.Join(t.TempDir(), "stderr"))
+	must(t, err)
+	defer file.Close()
+	defer func(stderr *os.File) { os.Stderr = stderr }(os.Stderr)
+	os.Stderr = file
+	b, err := weirtest.Launch(weirtest.Options{Settings: map[string]string{"num.partitons": "3"}})
+	must(t, err)
+	must(t, b.Close())
+	text, err := os.ReadFile(file.Name())
+	must(t, err)
+	wantText(t, string(text), "did you mean num.partitions?")
+}

@@ -1,4 +1,5 @@
 import type { Control } from "./control";
+import { checkOptions, type Types } from "./options";
 
 /** Which requests a fault affects, and what it does to them. */
 export interface FaultOptions {
@@ -27,6 +28,12 @@ export interface FaultOptions {
   /** The fault may stay without hits. */
   optional?: boolean;
 }
+
+export const faultTypes: Types<FaultOptions> = {
+  topic: "String", partition: "Number", group: "String", transactionalId: "String", clientId: "String", broker: "Number",
+  times: "Number", skip: "Number", count: "Boolean", error: "String", delay: "Number", disconnect: "Boolean",
+  loseResponse: "Boolean", after: "Boolean", optional: "Boolean",
+};
 
 export interface Status {
   id: number;
@@ -65,7 +72,8 @@ export class Fault {
   }
 
   /** Waits until the fault has fired at least so many times, by default for 30 seconds. */
-  async wait(hits = 1, { timeout }: { timeout?: number } = {}): Promise<void> {
+  async wait(hits = 1, options: { timeout?: number } = {}): Promise<void> {
+    const { timeout } = checkOptions("wait()", options, { timeout: "Number" });
     const status = await (this.#removal ?? this.#control.wait<Status>("faults/get", { id: this.#id, hits }, timeout));
     if (status.hits < hits) {
       throw new Error(`removed before it had ${hits} hits: ${status.description}`);

@@ -1,4 +1,5 @@
 import type { Control } from "./control";
+import { checkOptions } from "./options";
 
 /** The members and offsets of a group. */
 export interface GroupDescription {
@@ -44,13 +45,13 @@ export class Group {
   }
 
   /** Waits until the group receives all records that are written from now on. */
-  waitPositions({ members, topics, timeout }: WaitOptions = {}): Promise<GroupDescription> {
-    return this.#control.wait("groups/wait", { group: this.id, until: "positions", members, topics }, timeout);
+  waitPositions(options: WaitOptions = {}): Promise<GroupDescription> {
+    return this.#wait("waitPositions()", "positions", options);
   }
 
   /** Waits until the group has committed all records of its topics. */
-  waitCaughtUp({ members, topics, timeout }: WaitOptions = {}): Promise<GroupDescription> {
-    return this.#control.wait("groups/wait", { group: this.id, until: "caught_up", members, topics }, timeout);
+  waitCaughtUp(options: WaitOptions = {}): Promise<GroupDescription> {
+    return this.#wait("waitCaughtUp()", "caught_up", options);
   }
 
   /** Makes the members join again. */
@@ -65,6 +66,12 @@ export class Group {
 
   /** Sets committed offsets, by default all to the beginning, so that records are delivered again. */
   async rewind(to: { topic?: string; partition?: number; offset?: number } = {}): Promise<void> {
+    checkOptions("rewind()", to, { topic: "String", partition: "Number", offset: "Number" });
     await this.#control.call("groups/rewind", { ...to, group: this.id });
+  }
+
+  #wait(call: string, until: string, options: WaitOptions): Promise<GroupDescription> {
+    const { members, topics, timeout } = checkOptions(call, options, { members: "Number", topics: "Array", timeout: "Number" });
+    return this.#control.wait("groups/wait", { group: this.id, until, members, topics }, timeout);
   }
 }

@@ -1,10 +1,11 @@
 import { randomUUID } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { Control, needsControl } from "./control";
-import { active, Fault, type FaultOptions, removeAll, type Status } from "./fault";
+import { active, Fault, type FaultOptions, faultTypes, removeAll, type Status } from "./fault";
 import { controlUrls, type Finding, summary } from "./findings";
 import { Group, type GroupDescription, type WaitOptions } from "./group";
 import { send, TimedOut } from "./http";
+import { checkConfig, checkOptions } from "./options";
 import { Process } from "./process";
 import { findProgram } from "./program";
 import { dataField, encode, fromControl, fromRest, headerList } from "./records";
@@ -105,6 +106,10 @@ export class Weir {
 
   /** Starts a broker. It ends with this process at the latest. */
   static async start(options: StartOptions = {}): Promise<Weir> {
+    checkOptions("start()", options, {
+      fixtures: "String", emulate: "String", nodes: "Number", settings: "Object", args: "Array", program: "String",
+      timeout: "Number", secure: "String", inheritEnv: "Boolean",
+    });
     const args = ["broker", "--ephemeral"];
     if (options.fixtures !== undefined) {
       args.push("--fixtures", options.fixtures);
@@ -119,6 +124,7 @@ export class Weir {
       args.push("--secure", options.secure);
     }
     for (const [name, value] of Object.entries(options.settings ?? {})) {
+      checkConfig(name, value);
       args.push("--set", `${name}=${value}`);
     }
     args.push(...(options.args ?? []));
@@ -130,6 +136,10 @@ export class Weir {
   /** Uses a broker that already runs: by default the one in the variable WEIR_ADDRESSES. */
   static connect(addresses?: Addresses): Weir {
     if (addresses) {
+      checkOptions("connect()", addresses, {
+        bootstrap_servers: "String", schema_registry_url: "String", rest_url: "String", console_url: "String",
+        reset_url: "String", control_url: "String", security: "Object", client_config: "Object",
+      });
       return new Weir(addresses);
     }
     const line = process.env.WEIR_ADDRESSES;
@@ -163,7 +173,9 @@ export class Weir {
 
   /** Creates a topic, and returns its name. Without a name, it gets one that no topic has. */
   async createTopic(name = `topic-${randomUUID()}`, options: TopicOptions = {}): Promise<string> {
-    const { partitions = 1, replicationFactor } = options;
+    const { partitions = 1, replicationFactor } = checkOptions("createTopic()", options, {
+      partitions: "Number", replicationFactor: "Number", config: "Object", settings: "Object",
+    });
     const entries = Object.entries({ ...options.settings, ...options.config });
     const config = Object.fromEntries(entries.map(([key, value]) => [key, String(value)]));
     if (this.#api) {
@@ -176,7 +188,10 @@ export class Weir {
 
   /** Writes a record, and returns its partition and offset. */
   async produce(topic: string, value: Data, options: RecordOptions = {}): Promise<Written> {
-    const { key, partition, timestamp, partitioner, readable } = options;
+    const { key, partition, timestamp, partitioner, readable } = checkOptions("produce()", options, {
+      key: "any", headers: "Object or Array", partition: "Number", timestamp: "Number", partitioner: "String",
+      readable: "Boolean",
+    });
     const form = readable ? "readable" : undefined;
     if (!this.#api) {
       return this.#rest({ timestamp, partitioner, readable: form }).produce(topic, value, options);
@@ -201,7 +216,10 @@ export class Weir {
    * there are so many records, at most `timeout` milliseconds.
    */
   async records(topic: string, query: Query = {}): Promise<FullRecord[]> {
-    const { count = 0, timeout = 10_000, partition, uncommitted, missingOk } = query;
+    const { count = 0, timeout = 10_000, partition, uncommitted, missingOk } = checkOptions("records()", query, {
+      count: "Number", timeout: "Number", partition: "Number", uncommitted: "Boolean", missingOk: "Boolean",
+      readable: "Boolean",
+    });
     const form = query.readable ? "readable" : undefined;
     const api = this.#api;
     if (!api) {
@@ -242,7 +260,8 @@ export class Weir {
    * Injects a fault into the next requests of these types, such as "Produce". Unless it is optional,
    * it must have fired when it is removed, which `reset()` and `stop()` also do.
    */
-  async fault(keys: string | string[], { optional = false, delay, ...options }: FaultOptions): Promise<Fault> {
+  async fault(keys: string | string[], faultOptions: FaultOptions): Promise<Fault> {
+    const { optional = false, delay, ...options } = checkOptions("fault()", faultOptions, faultTypes);
     const control = this.#control("fault()");
     const fields = { ...options, keys: [keys].flat(), delay: delay === undefined ? delay : `${delay}ms` };
     return new Fault(control, (await control.call<Status>("faults/add", fields)).id, optional || options.count === true);
@@ -270,7 +289,8 @@ export class Weir {
   }
 
   /** Stops one broker or all, and returns when the others have taken over. */
-  async stopBroker(broker: number | "all" = "all", { crash = false } = {}): Promise<void> {
+  async stopBroker(broker: number | "all" = "all", options: { crash?: boolean } = {}): Promise<void> {
+    const { crash = false } = checkOptions("stopBroker()", options, { crash: "Boolean" });
     await this.#control("stopBroker()").call("brokers/stop", { broker: nodeId(broker), crash });
   }
 
@@ -280,7 +300,8 @@ export class Weir {
   }
 
   /** Stops and starts one broker or all. */
-  async restartBroker(broker: number | "all" = "all", { crash = false } = {}): Promise<void> {
+  async restartBroker(broker: number | "all" = "all", options: { crash?: boolean } = {}): Promise<void> {
+    const { crash = false } = checkOptions("restartBroker()", options, { crash: "Boolean" });
     await this.#control("restartBroker()").call("brokers/restart", { broker: nodeId(broker), crash });
   }
 
@@ -298,7 +319,8 @@ export class Weir {
    * Removes all topics, records and faults, starts stopped brokers, and restores the fixtures.
    * `allMembers` also removes the group members that are still connected.
    */
-  async reset({ allMembers = false } = {}): Promise<void> {
+  async reset(options: { allMembers?: boolean } = {}): Promise<void> {
+    const { allMembers = false } = checkOptions("reset()", options, { allMembers: "Boolean" });
     if (!this.resetUrl) {
       throw new Error("this broker cannot be reset: it has no reset_url");
     }

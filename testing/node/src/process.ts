@@ -8,6 +8,9 @@ import { explain } from "./program";
 const linesKept = 10_000;
 const stopTimeout = 10_000;
 
+/** A log line about a mistaken config, which matters to tests that pass too. */
+const configWarning = /WARN.*\(set by /;
+
 /** All brokers that this process has started. */
 export const started = new Set<Process>();
 
@@ -40,6 +43,9 @@ export class Process {
     this.#child = child;
     createInterface(child.stderr).on("line", (line) => {
       this.addToLog(line);
+      if (configWarning.test(line)) {
+        console.warn(`weir-testing: ${line}`);
+      }
     });
   }
 

@@ -1,5 +1,5 @@
 use std::ffi::{OsStr, OsString};
-use std::io::{BufRead, BufReader, ErrorKind};
+use std::io::{BufRead, BufReader, ErrorKind, Write};
 use std::path::Path;
 use std::process::{Child, ChildStderr, Command, Stdio};
 use std::sync::mpsc::{channel, RecvTimeoutError};
@@ -121,7 +121,12 @@ fn drop_settings(command: &mut Command, log: &Log) {
 
 fn read_log(pipe: ChildStderr, log: &Log) {
     for line in BufReader::new(pipe).split(b'\n').map_while(std::result::Result::ok) {
-        log.push(String::from_utf8_lossy(&line).into_owned());
+        let line = String::from_utf8_lossy(&line).into_owned();
+        if line.contains("WARN") && line.contains("(set by ") {
+            // A mistaken config matters to tests that pass too, for which eprintln! is captured.
+            let _ = writeln!(std::io::stderr(), "weir-testing: {line}");
+        }
+        log.push(line);
     }
 }
 

@@ -70,6 +70,21 @@ fn another_program_is_named() {
     assert_refused(Weir::builder().program("false").start(), "did not start (exit status: 1)");
 }
 
+/// The next test runs this one in a process of its own.
+#[test]
+#[ignore = "it prints a warning"]
+fn misspelled() {
+    Weir::builder().setting("num.partitons", 3).start().unwrap();
+}
+
+#[test]
+fn a_test_that_passes_shows_a_mistaken_config() {
+    let mut test = Command::new(std::env::current_exe().unwrap());
+    let output = test.args(["--ignored", "misspelled"]).output().unwrap();
+    let shown = String::from_utf8_lossy(&output.stderr);
+    assert!(output.status.success() && shown.contains("did you mean num.partitions?"), "{shown}");
+}
+
 /// The next test runs this one in a process of its own, and kills it.
 #[test]
 #[ignore = "it waits to be killed"]

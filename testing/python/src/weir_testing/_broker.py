@@ -17,6 +17,7 @@ from weir_testing._errors import WeirError
 from weir_testing._fault import Fault, added_through, remove_all
 from weir_testing._group import Group
 from weir_testing._http import TimedOutError, request
+from weir_testing._options import check_addresses, check_configs, check_flags
 from weir_testing._process import Process
 from weir_testing._program import find_program
 from weir_testing._records import Record, Written, data_field, encode, parse_record
@@ -91,6 +92,8 @@ class Weir:
         :param inherit_env: pass the variables ``KAFKA_*``, ``WEIR_*`` and ``CLUSTER_ID`` to the
             broker, which reads its configs from them
         """
+        check_flags(inherit_env=inherit_env)
+        check_configs(settings)
         command = [find_program(program), "broker", "--ephemeral"]
         if fixtures is not None:
             command += ["--fixtures", os.fspath(fixtures)]
@@ -113,6 +116,7 @@ class Weir:
             addresses, as ``weir broker --ephemeral`` prints them
         :param urls: further addresses, such as ``rest_url``
         """
+        check_addresses(bootstrap_servers, urls)
         if bootstrap_servers is not None:
             return cls({"bootstrap_servers": bootstrap_servers, **urls})
         try:
@@ -178,6 +182,7 @@ class Weir:
         :param partitioner: ``"murmur2"`` as in Java (the default), or ``"crc32"`` as in librdkafka
         :param readable: encode the value with the topic's schema, and the key if it has one
         """
+        check_flags(readable=readable)
         pairs = headers.items() if isinstance(headers, Mapping) else headers or ()
         form = "readable" if readable else None
         if not self._api:
@@ -217,6 +222,7 @@ class Weir:
         :param missing_ok: a topic that does not exist has no records, instead of being an error
         :param readable: decode keys and values as ``readable_key`` and ``readable_value``
         """
+        check_flags(missing_ok=missing_ok, readable=readable)
         form = "readable" if readable else None
         if not self._api:
             proxy = self._rest(
@@ -309,6 +315,7 @@ class Weir:
         :param lose_response: do the work, and then close the connection
         :param after: do the work before the error or the delay
         """
+        check_flags(count=count, optional=optional)
         control = self._control("fault()")
         added = control.call(
             "faults/add",
@@ -378,6 +385,7 @@ class Weir:
         :param all_members: also remove the group members that are still connected
         :raises AssertionError: after the reset, if a fault never fired
         """
+        check_flags(all_members=all_members)
         if not self.reset_url:
             raise WeirError("this broker cannot be reset: it has no reset_url")
         if all_members:

@@ -8,6 +8,7 @@ import logging
 import os
 import subprocess
 import threading
+import warnings
 import weakref
 from collections import deque
 from typing import IO, Any, cast
@@ -45,6 +46,12 @@ class Process:
         )
         self._reader.start()
         self.addresses = self._read_addresses(timeout)
+        self._warn()
+
+    def _warn(self) -> None:
+        """Warn in the caller's thread, where pytest collects warnings and filters apply."""
+        while self.log.config_warnings:
+            warnings.warn(self.log.config_warnings.popleft(), stacklevel=4)
 
     def _read_addresses(self, timeout: float) -> dict[str, Any]:
         is_late = threading.Event()
@@ -85,6 +92,7 @@ class Process:
                 pass
         self._reader.join(_STOP_SECONDS)
         cast(IO[bytes], self._popen.stdout).close()
+        self._warn()  # at the start, the reader may not have had all lines yet
 
     def close_input(self) -> None:
         """Close this process's end of the pipe. The broker ends when all ends are closed."""
@@ -99,12 +107,16 @@ class Log:
     def __init__(self) -> None:
         self._lines: deque[str] = deque(maxlen=self._lines_kept)
         self.length = 0
+        #: The lines about mistaken configs, which matter to tests that pass too.
+        self.config_warnings: deque[str] = deque()
 
     def read(self, pipe: IO[bytes]) -> None:
         """Keep all lines until the process ends."""
         with io.TextIOWrapper(io.BufferedReader(cast(io.RawIOBase, pipe)), "utf-8", "replace") as f:
             for line in f:
                 self.add(line.rstrip("\n"))
+                if "WARN" in line and "(set by " in line:
+                    self.config_warnings.append(line.rstrip("\n"))
 
     def add(self, line: str) -> None:
         """Keep a line."""

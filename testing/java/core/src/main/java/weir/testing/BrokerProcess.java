@@ -59,6 +59,9 @@ final class BrokerProcess {
     try (BufferedReader lines =
         new BufferedReader(new InputStreamReader(process.getErrorStream(), UTF_8))) {
       for (String line = lines.readLine(); line != null; line = lines.readLine()) {
+        if (line.contains("WARN") && line.contains("(set by ")) {
+          System.err.println("weir-testing: " + line); // a mistaken config matters to tests that pass too
+        }
         synchronized (log) {
           log.add(line);
           if (log.size() > LINES_KEPT) {

@@ -8,6 +8,7 @@ import com.google.gson.JsonParser;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
@@ -388,6 +389,9 @@ public final class Weir implements AutoCloseable {
 
     /** Sets a setting of the broker, such as {@code num.partitions}. */
     public Builder setting(String name, Object value) {
+      if (value == null || value instanceof Collection || value instanceof Map || value instanceof Object[]) {
+        System.err.println("weir-testing: " + name + " must be a string, a number or a boolean, not " + value);
+      }
       return arguments("--set", name + "=" + value);
     }
 

@@ -6,7 +6,9 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.io.BufferedReader;
+import java.io.ByteArrayOutputStream;
 import java.io.InputStreamReader;
+import java.io.PrintStream;
 import java.net.InetSocketAddress;
 import java.net.Socket;
 import java.nio.file.Files;
@@ -48,6 +50,20 @@ class BrokerTest {
     assertContains("\"missing\" does not exist", message(() -> kafka.records("missing")));
     assertContains("timed out reading", message(() -> kafka.records("missing", 1, Duration.ZERO)));
     assertContains("Topic name is invalid", message(() -> kafka.createTopic("a topic", 1)));
+  }
+
+  @Test
+  void mistakenConfigWarns() {
+    PrintStream before = System.err;
+    ByteArrayOutputStream text = new ByteArrayOutputStream();
+    System.setErr(new PrintStream(text, true));
+    try {
+      Weir.builder().setting("num.partitons", 3).setting("broker.rack", null).start().close();
+    } finally {
+      System.setErr(before);
+    }
+    assertContains("did you mean num.partitions?", text.toString());
+    assertContains("broker.rack must be a string", text.toString());
   }
 
   @Test
