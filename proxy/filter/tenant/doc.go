@@ -7,6 +7,6 @@
 // Brokers, quotas, users and features, with their settings and ACLs, belong to the whole cluster
 // and are not divided. Use the filter access to refuse them to clients.
 //
-// Start reading at names.go, which translates names. acls.go and requests.go handle the
-// requests that need more than that. Package filter knows which fields contain names.
+// Start reading at names.go, which translates names. acls.go, group_types.go and requests.go handle
+// the requests that need more than that. Package filter knows which fields contain names.
 package tenant

@@ -18,8 +18,6 @@ type prefixer struct {
 	filter *Filter
 	key    int16
 	err    error
-
-	consumers bool // the group's members are consumers, whose data contains topic names
 }
 
 // keepsName reports whether a name must stay unchanged: Kafka refuses the name, but would accept it

@@ -29,6 +29,8 @@ var (
 	}
 	responseHandlers = map[int16]func(*Filter, *filter.Exchange, kmsg.Response){
 		int16(kmsg.FindCoordinator):         cutCoordinatorKeys,
+		int16(kmsg.JoinGroup):               rememberGroupType,
+		int16(kmsg.DescribeGroups):          cutDescribedMembers,
 		int16(kmsg.DescribeACLs):            filterDescribedACLs,
 		int16(kmsg.DeleteACLs):              mergeDeletedACLs,
 		int16(kmsg.DescribeConfigs):         cutGroupSettings,
@@ -63,21 +65,6 @@ func cutCoordinatorKeys(f *Filter, _ *filter.Exchange, resp kmsg.Response) {
 	for i := range r.Coordinators {
 		r.Coordinators[i].Key = strings.TrimPrefix(r.Coordinators[i].Key, f.prefix)
 	}
-}
-
-// noteJoinGroupType notes whether the members are consumers. The data of other members contains no
-// topic names.
-func noteJoinGroupType(w *prefixer, _ *filter.Exchange, req kmsg.Request) (kmsg.Response, error) {
-	w.consumers = req.(*kmsg.JoinGroupRequest).ProtocolType == "consumer"
-	return nil, nil
-}
-
-// noteSyncGroupType does the same for SyncGroup. Before version 5 the request does not contain the
-// type; brokers then see topic names without the prefix.
-func noteSyncGroupType(w *prefixer, _ *filter.Exchange, req kmsg.Request) (kmsg.Response, error) {
-	t := req.(*kmsg.SyncGroupRequest).ProtocolType
-	w.consumers = t != nil && *t == "consumer"
-	return nil, nil
 }
 
 // listTenantPartitions restricts a request for all partitions to the tenant's partitions.

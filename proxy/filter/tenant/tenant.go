@@ -30,6 +30,7 @@ type Filter struct {
 	prefix string
 	quoted string // prefix as a regular expression
 	ids    filter.TopicIDs
+	groups *groupTypes
 }
 
 // New returns a filter for one tenant.
@@ -41,11 +42,14 @@ func New(c Config) (*Filter, error) {
 	if len(c.Prefix) > maxPrefix {
 		return nil, fmt.Errorf("prefix of %d characters is too long: the limit is %d", len(c.Prefix), maxPrefix)
 	}
-	return &Filter{prefix: c.Prefix, quoted: regexp.QuoteMeta(c.Prefix)}, nil
+	return &Filter{prefix: c.Prefix, quoted: regexp.QuoteMeta(c.Prefix), groups: new(groupTypes)}, nil
 }
 
 // Prefix returns the prefix of the tenant's names in the cluster.
 func (f *Filter) Prefix() string { return f.prefix }
+
+// Succeed implements filter.Successor, because a reload can come between a JoinGroup and its SyncGroup.
+func (f *Filter) Succeed(old filter.Filter) { f.groups = old.(*Filter).groups }
 
 // lastNamedTopics is the last version of Produce and Fetch whose responses contain topic names.
 // Later ones contain only topic ids.
@@ -108,7 +112,7 @@ func (f *Filter) prefixNames(x *filter.Exchange, req kmsg.Request) (kmsg.Respons
 			return filter.Keep
 		},
 	}
-	if w.consumers {
+	if hasConsumers(x) {
 		prefixTopic := func(name string) (string, bool) { return w.prefixName(filter.TopicName, name), true }
 		walker.Members = func(k filter.Kind, b []byte) []byte {
 			return replaceMemberTopics(b, k, prefixTopic)
@@ -124,7 +128,6 @@ func (f *Filter) cutNames(x *filter.Exchange, resp kmsg.Response) error {
 	if fn := responseHandlers[x.Key]; fn != nil {
 		fn(f, x, resp)
 	}
-	cutTopic := func(name string) (string, bool) { return f.cutName(filter.TopicName, name) }
 	walker := filter.Walker{
 		Name: f.cutField,
 		TopicID: func(id *[16]byte, name string) filter.Fate {
@@ -135,7 +138,9 @@ func (f *Filter) cutNames(x *filter.Exchange, resp kmsg.Response) error {
 			}
 			return filter.Keep
 		},
-		Members: func(k filter.Kind, b []byte) []byte { return replaceMemberTopics(b, k, cutTopic) },
+	}
+	if hasConsumers(x) {
+		walker.Members = f.cutMemberTopics
 	}
 	walker.Walk(resp)
 	return nil
