@@ -56,10 +56,11 @@ func offsetCommit(s *Server, c *Call, q *kmsg.OffsetCommitRequest) (Response, er
 	if len(kept) == 0 && len(out.dropped) == 0 {
 		return out.offsets(q), nil
 	}
-	call := newCoordinatorCall(1)
+	call, trail := newCoordinatorCall(1), s.beginCommitAudit(c, q)
 	call.runInGroup(s, 0, q.Group, func(machine *group.Machine, now int64,
 		token coordinator.Token) coordinator.Effects {
 		filter.onOffsetCommit(machine, q)
+		trail.onCoordinator(machine, now, q, call)
 		return machine.OffsetCommit(now, token, q)
 	})
 	return call.respond(func(outcomes []operationResult) Response {

@@ -1,12 +1,9 @@
 package api
 
 import (
-	"bytes"
 	"cmp"
 	"fmt"
-	"slices"
 	"strings"
-	"sync"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -15,62 +12,6 @@ func groupTarget(id string) target { return target{kind: "Group", name: id} }
 
 func offsetTarget(group, topic string, partition int32) target {
 	return target{"Group", group, fmt.Sprintf("topic=%.255s partition=%d", topic, partition), topic}
-}
-
-// maxCommitGroups limits the groups in a commitHistory.
-const maxCommitGroups = 16
-
-// commitHistory tells offset resets from the commits of a consumer that assigns its own partitions.
-// The requests are the same, but such a consumer repeats them, and does not describe groups.
-type commitHistory struct {
-	mu      sync.Mutex
-	isAdmin bool     // the connection has described a group
-	groups  []string // those with a successful commit in the audit trail
-}
-
-func (h *commitHistory) markAdmin() {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	h.isAdmin = true
-}
-
-func (h *commitHistory) add(group string) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	if len(h.groups) < maxCommitGroups && len(group) <= 255 && !slices.Contains(h.groups, group) {
-		h.groups = append(h.groups, group)
-	}
-}
-
-func (h *commitHistory) isRoutine(group string) bool {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	return !h.isAdmin && slices.Contains(h.groups, group)
-}
-
-func mayResetOffsets(_ *Server, c *Call) bool {
-	q := c.Body.(*kmsg.OffsetCommitRequest)
-	return q.Generation < 0 &&
-		(bytes.HasPrefix(c.Header.ClientID, []byte("adminclient-")) || !c.Session.commits.isRoutine(q.Group))
-}
-
-func auditOffsetCommit(x *changes, q *kmsg.OffsetCommitRequest) func(*kmsg.OffsetCommitResponse) {
-	img := x.s.Image()
-	for _, t := range q.Topics {
-		for _, p := range t.Partitions {
-			x.add(offsetTarget(q.Group, auditedTopic(img, t.Topic, t.TopicID), p.Partition), "offset=%d", p.Offset)
-		}
-	}
-	return func(r *kmsg.OffsetCommitResponse) {
-		for _, t := range r.Topics {
-			for _, p := range t.Partitions {
-				x.settle(offsetTarget(q.Group, auditedTopic(img, t.Topic, t.TopicID), p.Partition), p.ErrorCode)
-				if p.ErrorCode == 0 {
-					x.who.commits.add(q.Group)
-				}
-			}
-		}
-	}
 }
 
 // removesOthers tells the removal of members from a member that leaves. A member's id begins with

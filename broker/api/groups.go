@@ -91,6 +91,8 @@ type coordinatorCall struct {
 	left     int
 	ready    chan struct{} // closed when all results are there; nil while nothing waits
 	outcomes []operationResult
+	// onResult sees each result before the client can. An operation may set it.
+	onResult func(response any, code protocol.Code)
 
 	// These fields are for responses much larger than their requests: the estimated memory for each
 	// result, and the total so far. Above limit, further operations are not run.
@@ -160,6 +162,9 @@ func (a *coordinatorCall) runInPartition(
 
 // storeResult stores the result of the i-th operation.
 func (a *coordinatorCall) storeResult(i int, response any, code protocol.Code) {
+	if a.onResult != nil {
+		a.onResult(response, code)
+	}
 	if refused, ok := response.(protocol.Code); ok && a.weigh != nil {
 		response = nil
 		code = refused

@@ -95,6 +95,16 @@ func (m *Machine) RejectsAsUnknown(group, member string, generation int32) bool 
 		m.startCommit(&offsetCommit{group: group}, member, nil, generation, false, version, true) == protocol.UnknownMemberID
 }
 
+// CommittedOffset returns the stored offset of a group for a partition, if it has one.
+func (m *Machine) CommittedOffset(group, topic string, partition int32) (offset int64, ok bool) {
+	if g := m.groups[group]; g != nil {
+		if c := g.offsets.get(topic, partition); c != nil {
+			return c.offset, true
+		}
+	}
+	return 0, false
+}
+
 // commitPartition writes the record of one partition. own is the partition's error code, and all
 // one that stands for the whole request.
 func (s *step) commitPartition(

@@ -111,6 +111,15 @@ func (l *Log) BeginChange() func(Event) {
 	}
 }
 
+// ExcessChange logs a change of a client that makes too many for a line each. Repetitions are summarized.
+func (l *Log) ExcessChange(e Event) {
+	if l != nil && l.changes.enabled() {
+		e.Result = cmp.Or(e.Result, OK)
+		e = e.mapped(truncate)
+		l.changes.add(e, e.Principal)
+	}
+}
+
 // Granted logs access that changes nothing but must be traceable, such as a login. Repetitions are summarized.
 func (l *Log) Granted(e Event) {
 	if l != nil && l.grants.enabled() {

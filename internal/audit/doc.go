@@ -10,6 +10,6 @@
 //     a whole, one line stands for the rest.
 //   - An offset reset is the same request as the commit of a consumer that assigns its own partitions. So
 //     the first commit of such a consumer appears as a reset, and a client that imitates one can hide its
-//     later resets on that connection. Likewise, the removal of a member is not logged if the client
-//     identifies itself as that member.
+//     later resets on that connection if they only move offsets forwards. Likewise, the removal of a member
+//     is not logged if the client identifies itself as that member.
 package audit

@@ -3,6 +3,7 @@ package security_test
 import (
 	"log/slog"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -97,5 +98,70 @@ func TestAuditTrail(t *testing.T) {
 	}
 	if t.Failed() || strings.Count(text, "logger=weir.audit") != len(want) || strings.Contains(text, "hush") {
 		t.Errorf("want %d lines without secrets:\n%s", len(want), text)
+	}
+}
+
+// A connection's later commits are logged by their effect, and their volume is bounded.
+func TestAuditOfRepeatedOffsetResets(t *testing.T) {
+	t.Parallel()
+	ctx, log := t.Context(), &testbed.Lines{}
+	c, err := broker.StartCluster(ctx, 1, broker.ClusterConfig{
+		Config: broker.Config{Logger: slog.New(slog.NewTextHandler(log, nil))}, Dir: t.TempDir(),
+		Set: []string{"listeners=PLAINTEXT://127.0.0.1:0", "offsets.topic.num.partitions=1"},
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
+	connect := func() *kadm.Client {
+		cl, err := kgo.NewClient(kgo.SeedBrokers(c.Addrs()...))
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(cl.Close)
+		return kadm.NewClient(cl)
+	}
+	admin, other := connect(), connect()
+	if _, err := admin.CreateTopic(ctx, 2, 1, nil, "a"); err != nil {
+		t.Fatal(err)
+	}
+	seen := 0
+	// commit returns the offsets that the trail has gained.
+	commit := func(by *kadm.Client, partition int32, offsets ...int64) (logged []string) {
+		for _, at := range offsets {
+			if err := by.CommitAllOffsets(ctx, "g", kadm.Offsets{"a": {partition: {Topic: "a", Partition: partition, At: at}}}); err != nil {
+				t.Fatal(err)
+			}
+		}
+		all := regexp.MustCompile(`OffsetCommit .*offset=(\d+)" result=ok`).FindAllStringSubmatch(log.String(), -1)
+		for _, line := range all[seen:] {
+			logged = append(logged, line[1])
+		}
+		seen = len(all)
+		return logged
+	}
+	for i, step := range []struct {
+		by        *kadm.Client
+		partition int32
+		offsets   []int64
+		want      string
+	}{
+		{admin, 0, []int64{1, 2, 3, 4, 4}, "1"}, // like a consumer that assigns its own partitions
+		{admin, 0, []int64{0, 2, 2, 3, 4, 5, 6}, "0 2 3 4"},
+		{admin, 1, []int64{7, 8}, "7"},
+		{other, 0, []int64{50}, "50"},
+		{admin, 0, []int64{6}, "6"}, // it is backwards, although the connection repeats itself
+	} {
+		if got := strings.Join(commit(step.by, step.partition, step.offsets...), " "); got != step.want {
+			t.Errorf("step %d: logged the offsets %q, want %q", i, got, step.want)
+		}
+	}
+	const flaps = 400
+	logged := len(commit(admin, 0, slices.Repeat([]int64{1, 2}, flaps/2)...))
+	if err := c.Close(); err != nil {
+		t.Fatal(err)
+	}
+	if logged >= flaps || !regexp.MustCompile(`too many offset resets to list each" result=ok .*count=\d+`).MatchString(log.String()) {
+		t.Errorf("%d lines for %d commits, or no summary", logged, flaps)
 	}
 }
