@@ -21,6 +21,7 @@ type Chain struct {
 	before, request, response, after map[int16][]filterHook
 	// The hooks for EveryKey, for the API keys that no filter names.
 	beforeEvery, afterEvery []filterHook
+	decodes                 map[int16]bool // the keys with a Request hook that is not OnDemand
 }
 
 type filterHook struct {
@@ -33,7 +34,7 @@ func NewChain(filters ...Filter) *Chain {
 	c := &Chain{
 		filters: filters, prefixes: make([]string, len(filters)),
 		before: map[int16][]filterHook{}, request: map[int16][]filterHook{},
-		response: map[int16][]filterHook{}, after: map[int16][]filterHook{},
+		response: map[int16][]filterHook{}, after: map[int16][]filterHook{}, decodes: map[int16]bool{},
 	}
 	var all []filterHook
 	keys := map[int16]bool{}
@@ -79,6 +80,7 @@ func (c *Chain) addHook(key int16, h filterHook) {
 	}
 	if h.hook.Request != nil {
 		c.request[key] = append(c.request[key], h)
+		c.decodes[key] = c.decodes[key] || !h.hook.OnDemand
 	}
 	if h.hook.Response != nil {
 		c.response[key] = append(c.response[key], h)
@@ -98,7 +100,7 @@ func (c *Chain) Watches(key int16) bool {
 }
 
 // Requests reports whether requests with an API key must be decoded.
-func (c *Chain) Requests(key int16) bool { return c.request[key] != nil }
+func (c *Chain) Requests(key int16) bool { return c.decodes[key] }
 
 // Limit returns the highest version of an API that all filters allow. A negative version means that
 // clients may not use the API.
@@ -136,6 +138,9 @@ func (x *Exchange) Start(p *protocol.ProduceStart) (enough bool, err error) {
 	}()
 	enough = true
 	for _, h := range x.chain.request[x.Key] {
+		if h.hook.OnDemand && !x.isDemanded {
+			continue
+		}
 		if h.hook.Start == nil {
 			return false, nil
 		}
@@ -211,8 +216,8 @@ func (x *Exchange) After() error {
 	return errors.Join(errs...)
 }
 
-// Changes reports whether a filter may have changed the request.
-func (x *Exchange) Changes() bool { return x.chain.Requests(x.Key) }
+// Changes reports whether a filter needs the request, and so may have changed it.
+func (x *Exchange) Changes() bool { return x.isDemanded || x.chain.Requests(x.Key) }
 
 // Answers reports whether a filter needs to see the response.
 func (x *Exchange) Answers() bool {

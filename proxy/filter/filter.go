@@ -29,7 +29,7 @@ type Limiter interface {
 
 // Warner is a Filter that can run although its configuration has mistakes, such as a setting that
 // it does not support. Each warning is an error in weir proxy check, and is logged as one when the
-// proxy starts or reloads.
+// proxy starts or reloads. Those of the mask filter also fail the start or reload.
 type Warner interface {
 	// Warnings returns one message for each mistake: what is wrong, and what to do.
 	Warnings() []string
@@ -65,6 +65,8 @@ type Hook struct {
 	// only if no other hook needs the whole request. If it returns false, Request is called
 	// with the original request.
 	Start func(*Exchange, *protocol.ProduceStart) bool
+	// OnDemand declares that Request changes nothing, and needs to be called only after Exchange.DemandRequest.
+	OnDemand bool
 	// Prefix declares that Response for Fetch only removes this prefix from topic names. The
 	// proxy can then do so without reading the records.
 	Prefix string
@@ -126,6 +128,7 @@ type Exchange struct {
 
 	chain        *Chain
 	sawOnlyStart bool   // Start was used instead of Request
+	isDemanded   bool   // see DemandRequest
 	values       []any  // set by Set, one for each filter
 	firstFilter  int    // index of the first filter that takes part
 	endFilter    int    // one more than the index of the last filter that saw the request
@@ -175,6 +178,9 @@ func (x *Exchange) Set(v any) {
 // and Request hooks may call it. If no other filter needs the response, the proxy forwards it
 // without decoding it.
 func (x *Exchange) SkipResponse() { x.skipped |= 1 << x.running }
+
+// DemandRequest makes the proxy decode the request for a Hook with OnDemand. Only Before hooks may call it.
+func (x *Exchange) DemandRequest() { x.isDemanded = true }
 
 // Get returns the value stored by Set, or nil.
 func (x *Exchange) Get() any {

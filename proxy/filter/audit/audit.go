@@ -29,6 +29,9 @@ type Line struct {
 	Refused    string    `json:"refused,omitempty"`
 	Topics     []string  `json:"topics,omitempty"`      // the id of a topic whose name is unknown
 	MoreTopics bool      `json:"more_topics,omitempty"` // the request has more than those
+	// Result is "ok", or the first error code in the response. It is empty if the filter has read no response.
+	Result string            `json:"result,omitempty"`
+	Errors map[string]string `json:"errors,omitempty"` // the first error code of each topic that has one
 }
 
 // Filter writes a Line for each exchange.
@@ -36,6 +39,7 @@ type Filter struct {
 	keys    []int16
 	ids     filter.TopicIDs
 	entries sync.Pool // of *entry
+	reads   reads
 
 	mu    sync.Mutex
 	lines io.Writer
@@ -55,12 +59,16 @@ func (f *Filter) Hooks() (hooks []filter.Hook) {
 		hooks = append(hooks, filter.Hook{Key: key, After: f.writeLine})
 	}
 	for _, a := range protocol.APIs {
-		if !f.namesTopics(a.Key) {
+		isAudited := slices.Contains(f.keys, a.Key) || slices.Contains(f.keys, filter.EveryKey)
+		if !isAudited || a.Listeners&protocol.OnBroker == 0 {
 			continue
 		}
-		hook := filter.Hook{Key: a.Key, Request: f.noteTopics}
+		hook := filter.Hook{Key: a.Key, Response: f.noteResult}
+		if inRequest, _ := filter.HasNames(a.Key); inRequest && filter.HasTopics(a.Key) {
+			hook.Request = f.noteTopics
+		}
 		if kmsg.Key(a.Key) == kmsg.Produce {
-			hook = filter.Hook{Key: a.Key, Before: f.noteProducedTopic}
+			hook.Before, hook.OnDemand = f.noteProducedTopic, true
 		}
 		hooks = append(hooks, hook)
 	}
@@ -77,6 +85,7 @@ func (f *Filter) writeLine(x *filter.Exchange) {
 		Client: x.Client.Remote, Principal: x.Client.Principal, ClientID: x.ClientID,
 		Version: x.Version, Bytes: x.Bytes, Answered: x.Answered,
 		TookMs: float64(x.Took.Microseconds()) / 1000, Topics: l.Topics, MoreTopics: l.MoreTopics,
+		Result: l.Result, Errors: l.Errors,
 	}
 	if a, ok := protocol.Lookup(x.Key); ok {
 		l.API = a.Name

@@ -2,8 +2,10 @@ package audit
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"io"
+	"reflect"
 	"strings"
 	"testing"
 	"time"
@@ -68,9 +70,69 @@ func TestLinesNameTopics(t *testing.T) {
 			t.Errorf("got %s, %v, want %s", b.String(), err, want)
 		}
 	}
-	if chain.Requests(int16(kmsg.Produce)) || chain.Requests(int16(kmsg.Fetch)) {
-		t.Error("the proxy decodes Produce or Fetch by default")
+	if chain.Requests(int16(kmsg.Produce)) {
+		t.Error("the proxy decodes Produce by default")
 	}
+}
+
+// The proxy holds the records of a response only for a connection's first read of a topic.
+func TestOnlyFirstReadNeedsResponse(t *testing.T) {
+	f, _ := New(io.Discard, nil)
+	chain := filter.NewChain(f)
+	other, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	for i, conn := range []context.Context{t.Context(), t.Context(), other, other} {
+		x := &filter.Exchange{Context: conn, Key: int16(kmsg.Fetch)}
+		chain.Begin(x)
+		_, err := x.Request(&kmsg.FetchRequest{Topics: []kmsg.FetchRequestTopic{{Topic: "a"}}})
+		if err != nil || x.Answers() != (i%2 == 0) || x.Response(new(kmsg.FetchResponse)) != nil {
+			t.Errorf("read %d: %v, needs the response: %v", i, err, x.Answers())
+		}
+	}
+}
+
+// No error code of any response is taken for success.
+func TestEveryErrorCodeIsFound(t *testing.T) {
+	var b bytes.Buffer
+	f, _ := New(&b, nil)
+	chain := filter.NewChain(f)
+	for _, api := range protocol.APIs {
+		if api.Listeners&protocol.OnBroker == 0 {
+			continue
+		}
+		resp := kmsg.ResponseForKey(api.Key)
+		for _, code := range errorCodes(reflect.ValueOf(resp).Elem()) {
+			b.Reset()
+			code.SetInt(int64(protocol.InvalidRequest))
+			x := &filter.Exchange{Key: api.Key}
+			chain.Begin(x)
+			if err := errors.Join(x.Response(resp), x.After()); err != nil || !strings.Contains(b.String(), `"result":"INVALID_REQUEST"`) {
+				t.Errorf("%s: %s, %v", api.Name, &b, err)
+			}
+			code.SetInt(0)
+		}
+	}
+}
+
+// errorCodes gives each list and pointer below v an element, and returns the fields with error codes.
+func errorCodes(v reflect.Value) (codes []reflect.Value) {
+	switch v.Kind() {
+	case reflect.Pointer:
+		v.Set(reflect.New(v.Type().Elem()))
+		return errorCodes(v.Elem())
+	case reflect.Slice:
+		v.Set(reflect.MakeSlice(v.Type(), 1, 1))
+		return errorCodes(v.Index(0))
+	case reflect.Struct:
+		for i := range v.NumField() {
+			if name := v.Type().Field(i).Name; strings.HasSuffix(name, "ErrorCode") {
+				codes = append(codes, v.Field(i))
+			} else if name != "UnknownTags" {
+				codes = append(codes, errorCodes(v.Field(i))...)
+			}
+		}
+	}
+	return codes
 }
 
 func TestProduceNamesTopicWithoutRecords(t *testing.T) {

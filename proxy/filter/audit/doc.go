@@ -1,5 +1,6 @@
 // Package audit is a filter that writes a line of JSON for each exchange: the client and its
-// request, the duration, the sizes, and the error code if a filter refused the request. The filter
-// needs only headers, so no messages are decoded for it. A line that cannot be written is lost,
-// and does not delay the exchange.
+// request, the topics, the duration, the sizes, and the result. A line that cannot be written is lost.
+//
+// Records are the bulk of the traffic, so the filter makes the proxy hold them only for a Produce with
+// several topics, and for a connection's first read of a topic.
 package audit

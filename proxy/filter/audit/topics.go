@@ -33,22 +33,16 @@ func (f *Filter) entryOf(x *filter.Exchange) *entry {
 	if !ok {
 		e = new(entry)
 	}
-	e.line.Topics, e.line.MoreTopics = e.line.Topics[:0], false
+	e.line = Line{Topics: e.line.Topics[:0]}
 	return e
 }
 
-// namesTopics reports whether the lines of an API key have topics. Produce is frequent, so it has them
-// only if it is listed. Fetches name only the changes of their sessions.
-func (f *Filter) namesTopics(key int16) bool {
-	isListed := slices.Contains(f.keys, key)
-	switch kmsg.Key(key) {
-	case kmsg.Fetch, kmsg.ShareFetch, kmsg.ShareAcknowledge:
-		return false
-	case kmsg.Produce:
-		return isListed
+// topicName returns the name of a topic, or else its id, or "" for the zero id.
+func (f *Filter) topicName(id [16]byte) string {
+	if name := f.ids.Name(id); name != "" || id == [16]byte{} {
+		return name
 	}
-	inRequest, _ := filter.HasNames(key)
-	return inRequest && filter.HasTopics(key) && (isListed || slices.Contains(f.keys, filter.EveryKey))
+	return protocol.UUID(id).String()
 }
 
 // noteTopics keeps the topics of a request for its line. It resolves ids first: after a deletion, it is too late.
@@ -56,10 +50,12 @@ func (f *Filter) noteTopics(x *filter.Exchange, q kmsg.Request) (kmsg.Response, 
 	_ = f.ids.Resolve(x, q) // if it fails, the line has the ids
 	e := f.entryOf(x)
 	x.Set(e)
+	e.line.Topics, e.line.MoreTopics = e.line.Topics[:0], false // noteProducedTopic has seen only the first
 	add := func(topic string) {
 		topic = topic[:min(len(topic), maxTopicName)]
 		switch l := &e.line; {
 		case topic == "" || l.MoreTopics || slices.Contains(l.Topics, topic):
+		case isRead(x.Key) && f.reads.has(x, topic):
 		case len(l.Topics) == maxTopics:
 			l.MoreTopics = true
 		default:
@@ -74,20 +70,19 @@ func (f *Filter) noteTopics(x *filter.Exchange, q kmsg.Request) (kmsg.Response, 
 			return filter.Keep
 		},
 		TopicID: func(id *[16]byte, _ string) filter.Fate {
-			if name := f.ids.Name(*id); name != "" {
-				add(name)
-			} else if *id != [16]byte{} {
-				add(protocol.UUID(*id).String())
-			}
+			add(f.topicName(*id))
 			return filter.Keep
 		},
 	}
 	w.Walk(q)
+	if isRead(x.Key) && len(e.line.Topics) == 0 {
+		x.SkipResponse() // so that the proxy need not hold the records
+	}
 	return nil, nil
 }
 
-// noteProducedTopic keeps the first topic of a Produce. The others follow its records, which the proxy
-// forwards without holding them.
+// noteProducedTopic keeps the first topic of a Produce. If it is the only one, the proxy need not hold the
+// records. Other topics follow them, so noteTopics has to see the whole request.
 func (f *Filter) noteProducedTopic(x *filter.Exchange) error {
 	if x.PeekProduce == nil {
 		return nil
@@ -101,13 +96,14 @@ func (f *Filter) noteProducedTopic(x *filter.Exchange) error {
 		if f.ids.Name(p.TopicID) == "" { // if it fails, the line has the id
 			_ = f.ids.Resolve(x, &kmsg.ProduceRequest{Version: x.Version, Topics: []kmsg.ProduceRequestTopic{{TopicID: p.TopicID}}})
 		}
-		if e.produced = f.ids.Name(p.TopicID); e.produced == "" {
-			e.produced = protocol.UUID(p.TopicID).String()
-		}
+		e.produced = f.topicName(p.TopicID)
 	} else if e.produced != string(name) {
 		e.produced = string(name)
 	}
 	e.line.Topics, e.line.MoreTopics = append(e.line.Topics[:0], e.produced), p.Topics > 1
+	if p.Topics > 1 {
+		x.DemandRequest()
+	}
 	x.Set(e)
 	return nil
 }
