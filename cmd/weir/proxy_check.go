@@ -29,8 +29,10 @@ func proxyCheckCommand(p process) *cobra.Command {
 If the file has several clusters, the command requests their metadata to find out whether two
 clusters need the same port. It ignores clusters that do not respond.
 
-With --from, the command also prints the advertised addresses, and connects to them. It fails if a
-broker rejects the proxy's credentials, or if the proxy does not trust a broker's certificate.
+With --from, the command also prints the advertised addresses and the existing topics of each rule,
+and connects to the brokers. It fails if a broker speaks another protocol, rejects the proxy's
+credentials, or has an untrusted certificate. If it cannot test something, such as a broker that is
+unreachable, it prints "not tested" instead of "ok", and exits with 0.
 
 Instead of a YAML file, the command takes --command-config, with the other flags of weir proxy that
 set addresses.`,
@@ -40,8 +42,8 @@ set addresses.`,
 		Args: cobra.MaximumNArgs(1),
 	}
 	upstream.add(c)
-	c.Flags().StringVar(&from, "from", "", "also show the addresses advertised to clients that reach the proxy "+
-		"at this `host`")
+	c.Flags().StringVar(&from, "from", "", "also test the brokers, and show the addresses advertised to clients "+
+		"that reach the proxy at this `host`")
 	c.RunE = func(c *cobra.Command, args []string) error {
 		source := file.Source{Name: upstream.clientConfig, Cluster: &upstream.cluster}
 		if len(args) > 0 {
@@ -60,15 +62,27 @@ set addresses.`,
 		if err != nil {
 			return err
 		}
+		verdict := "ok"
 		if from != "" {
 			if err := showClientAddresses(c.Context(), p, source, from); err != nil {
 				return err
 			}
-			if err := source.CheckLogins(c.Context()); err != nil {
+			report, err := source.CheckUpstreams(c.Context())
+			if err != nil {
 				return err
 			}
+			for _, line := range report.Rules {
+				fmt.Fprintln(p.out, line)
+			}
+			for _, line := range report.Warnings {
+				fmt.Fprintln(p.err, "warning:", line)
+			}
+			for _, line := range report.Untested {
+				fmt.Fprintln(p.err, "not tested:", line)
+				verdict = "valid, but parts were not tested"
+			}
 		}
-		_, err = fmt.Fprintf(p.out, "%s: ok\n", source.Name)
+		_, err = fmt.Fprintf(p.out, "%s: %s\n", source.Name, verdict)
 		return err
 	}
 	return c
@@ -93,8 +107,12 @@ func showClientAddresses(ctx context.Context, p process, source file.Source, fro
 		if len(c.Brokers) == 0 {
 			fmt.Fprintf(out, "  all brokers\t%s\n", describeAddress(c.Bootstrap))
 		}
+		note := ""
+		if c.Unknown != nil {
+			note = " (example)"
+		}
 		for _, b := range c.Brokers {
-			fmt.Fprintf(out, "  broker %d\t%s\n", b.ID, describeAddress(b.Addr))
+			fmt.Fprintf(out, "  broker %d\t%s%s\n", b.ID, describeAddress(b.Addr), note)
 		}
 		if err := out.Flush(); err != nil {
 			return err

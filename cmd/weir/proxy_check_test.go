@@ -45,3 +45,28 @@ func TestCheckOfClientAddresses(t *testing.T) {
 		t.Errorf("exit %d, %s", code, errs)
 	}
 }
+
+// The last line is "ok" only if everything was tested.
+func TestVerdictsOfCheck(t *testing.T) {
+	t.Parallel()
+	broker := brokertest.Start(t).Addr()
+	weir(t, "topics", "create", "orders", "-b", broker)
+	config := filepath.Join(t.TempDir(), "proxy.yaml")
+	for keys, want := range map[string]struct {
+		code      int
+		out, errs string
+	}{
+		"upstream: ['" + broker + "']":                     {0, "access [orders.*, o*x] matches no existing topic\n" + config + ": ok\n", `existing topic "orders"`},
+		"upstream: ['" + testport.FreeAddress(t) + "']":    {0, "(example)\n" + config + ": valid, but parts were not tested\n", "not tested: "},
+		"upstream: ['" + broker + "'], upstream-tls: true": {1, "(example)\n", "does not respond like a Kafka listener with TLS"},
+	} {
+		text := "clusters: [{listen: '127.0.0.1:0', base-port: -1, filters: [{access: {rules: [{topics: [orders.*, o*x]}]}}], " + keys + "}]"
+		if err := os.WriteFile(config, []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		code, out, errs := output(nil, "proxy", "check", config, "--from", "127.0.0.1")
+		if code != want.code || !strings.HasSuffix(out, want.out) || !strings.Contains(errs, want.errs) {
+			t.Errorf("%s: exit %d\n%s%s", keys, code, out, errs)
+		}
+	}
+}

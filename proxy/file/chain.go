@@ -21,6 +21,7 @@ type chainLink struct {
 	filterEntry
 	filter      filter.Filter
 	prefix      string   // that earlier filters have added
+	prefixes    []string // its parts, one for each of these filters
 	laterPrefix string   // that later filters add
 	encrypted   []string // the patterns of the topics that earlier filters encrypt, with prefix
 }
@@ -28,13 +29,13 @@ type chainLink struct {
 // linkChain sets the fields of each link that depend on the others.
 func linkChain(chain []chainLink) {
 	prefix := ""
-	var encrypted []string
+	var prefixes, encrypted []string
 	for i := range chain {
 		l := &chain[i]
-		l.prefix, l.encrypted = prefix, slices.Clone(encrypted)
+		l.prefix, l.prefixes, l.encrypted = prefix, prefixes, slices.Clone(encrypted)
 		switch f := l.filter.(type) {
 		case *tenant.Filter:
-			prefix = f.Prefix() + prefix
+			prefix, prefixes = f.Prefix()+prefix, append([]string{f.Prefix()}, prefixes...)
 			for j := range encrypted {
 				encrypted[j] = f.Prefix() + encrypted[j]
 			}
@@ -59,6 +60,14 @@ func (d *decoder) checkFilter(l *chainLink) {
 			d.addWarning(n.Line, "compression: the list is empty, so no codec is enforced: add codecs, or remove the key")
 		}
 	}
+	if l.name == "mask" && l.settings != nil {
+		registry, _ := lookup(l.settings, "registry")
+		for _, name := range yamlKeys(reflect.TypeFor[registryKeys]()) {
+			if key, _ := lookup(l.settings, name); key != nil && registry == nil {
+				d.addCaution(key.Line, "%s has no effect without registry: add it, or remove the key", name)
+			}
+		}
+	}
 	var warnings, hints []string
 	switch f := l.filter.(type) {
 	case *access.Filter:
@@ -66,8 +75,8 @@ func (d *decoder) checkFilter(l *chainLink) {
 	case filter.Warner:
 		warnings = f.Warnings()
 	}
-	for _, text := range warnings {
-		d.addWarning(l.line, "filter %s: %s", l.name, text)
+	for _, text := range warnings { // those of mask are about the paths that it protects
+		d.addUnmatched(l.name == "mask", l.line, "filter %s: %s", l.name, text)
 	}
 	for _, text := range hints {
 		d.addHint(l.line, "filter %s: %s", l.name, text)
@@ -79,43 +88,53 @@ func (d *decoder) checkTopics(l *chainLink, rule *yaml.Node) {
 	for _, n := range rule.Content {
 		d.checkTopics(l, n)
 	}
-	check := func(key string, n *yaml.Node, restricts bool) {
-		if why := l.whyNoTopic(n.Value, restricts); why != "" {
-			d.addWarning(n.Line, "%s: %q matches no topic: %s", key, n.Value, why)
-		}
-	}
-	if _, n := lookup(rule, "topic"); n != nil { // of encrypt's copies
-		check("topic", n, false)
-	}
-	if _, n := lookup(rule, "names"); n != nil { // of policy
-		if re, err := regexp.Compile(n.Value); err == nil {
-			if start, _ := re.LiteralPrefix(); glob.Behind(l.prefix, false, start+"*") == nil {
-				d.addWarning(n.Line, "names: %q matches no topic: %s", n.Value, l.explainPrefix())
-			}
-		}
-	}
-	_, list := lookup(rule, "topics")
-	if list == nil {
-		return
-	}
 	allows := false
 	if _, n := lookup(rule, "allow"); n != nil {
 		d.decode(n, reflect.ValueOf(&allows).Elem())
 	}
+	protects := !allows && l.name != "shadow"
+	check := func(key string, n *yaml.Node, restricts bool) {
+		if why := l.whyNoTopic(n.Value, restricts); why != "" {
+			d.addUnmatched(protects, n.Line, "%s: %q matches no topic: %s", key, n.Value, why)
+		}
+	}
+	if _, n := lookup(rule, "topic"); n != nil { // of encrypt's copies
+		check("topic", n, false)
+		if _, from := lookup(rule, "from"); from != nil && strings.ContainsAny(n.Value+from.Value, "*?[") {
+			d.addCaution(n.Line, "copies: topic and from are names, not patterns: list each copy")
+		}
+	}
+	if _, n := lookup(rule, "names"); n != nil { // of policy
+		if re, err := regexp.Compile(n.Value); err == nil {
+			if start, _ := re.LiteralPrefix(); glob.Behind(l.prefix, false, start+"*") == nil {
+				d.addUnmatched(protects, n.Line, "names: %q matches no topic: %s", n.Value, l.explainPrefix())
+			}
+		}
+	}
+	d.checkLiterals(rule)
+	_, list := lookup(rule, "topics")
+	if list == nil {
+		return
+	}
+	listed := topicRule{link: l, line: lineOf(rule, "topics"), restricts: protects}
 	_, part := lookup(rule, "part")
 	masksValues := l.name == "mask" && (part == nil || part.Value != "key")
 	_, headers := lookup(rule, "headers")
 	encryptsHeaders := l.name == "encrypt" && headers != nil && len(headers.Content) > 0
 	for _, n := range list.Content {
 		if encryptsHeaders && l.leavesToEarlier(n.Value) {
-			d.addWarning(headers.Line, "headers: they have no effect on topics of %q that an earlier filter "+
-				"encrypts: move them to that filter, with unencrypted: pass for stored records", n.Value)
+			d.addUnmatched(protects, headers.Line, "headers: they have no effect on topics of %q that an earlier "+
+				"filter encrypts: move them to that filter, with unencrypted: pass for stored records", n.Value)
 		}
-		check("topics", n, !allows && l.name != "shadow")
+		check("topics", n, protects)
+		listed.patterns = append(listed.patterns, n.Value)
 		if masksValues && glob.Covers(l.encrypted, glob.Behind(l.prefix, true, n.Value)) {
 			d.addWarning(n.Line, "topics: no path can match in %q, because its values are encrypted here: "+
 				"move mask before encrypt", n.Value)
 		}
+	}
+	if len(listed.patterns) > 0 {
+		d.topicRules = append(d.topicRules, listed)
 	}
 }
 
@@ -135,15 +154,31 @@ func (l *chainLink) whyNoTopic(pattern string, restricts bool) string {
 	const escape = ", or put a backslash before the name if clients use it as it is"
 	switch {
 	case !topicPattern().MatchString(pattern):
-		return "want letters, digits, dots, dashes, underscores, and * for any of them"
+		return "want letters, digits, dots, dashes, underscores, and * for any of them" + suggestPatterns(pattern)
 	case strings.HasPrefix(pattern, ".*"):
-		return "it is not a regular expression: write * for any characters" + escape
+		return "it is not a regular expression, and * alone matches any characters" + suggestPatterns(pattern) + escape
 	case glob.Behind(l.prefix, restricts, pattern) == nil:
 		return l.explainPrefix()
 	case l.laterPrefix != "" && strings.HasPrefix(pattern, l.laterPrefix):
 		return "the tenant filter adds its prefix only after this filter: remove the prefix" + escape
 	}
 	return ""
+}
+
+// suggestPatterns returns the advice for a list in one string or a simple regular expression, or "".
+func suggestPatterns(text string) string {
+	var patterns []string
+	for _, p := range strings.FieldsFunc(text, func(c rune) bool { return strings.ContainsRune("|,; ", c) }) {
+		p = strings.NewReplacer(".*", "*", ".+", "*", `\.`, ".").Replace(strings.TrimRight(strings.TrimLeft(p, "^("), ")$"))
+		if !topicPattern().MatchString(p) || strings.ContainsAny(p, `\?[`) {
+			return ""
+		}
+		patterns = append(patterns, p)
+	}
+	if len(patterns) == 0 {
+		return ""
+	}
+	return ": write ['" + strings.Join(patterns, "', '") + "']"
 }
 
 func (l *chainLink) explainPrefix() string {

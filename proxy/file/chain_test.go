@@ -27,18 +27,18 @@ func TestCheckExaminesTheChain(t *testing.T) {
 		{"", tenantT, accessEntry("{allow: true, topics: [t.a, '*b']}, {topics: ['*']}"), `{policy: {names: 't\..+'}}`},
 		{add, tenantT, accessEntry("{allow: true, topics: [a*]}")},
 		{add, tenantT, "{shadow: {topics: [a], upstream: ['127.0.0.1:2']}}"},
-		{add, tenantT, "{policy: {names: 'a.+'}}"},
-		{add, tenantT, encryptEntry(t, "topics: [a], copies: [{topic: a, from: b}]")},
-		{remove, encryptEntry(t, "topics: [t.a]"), tenantT},
+		{fatal + add, tenantT, "{policy: {names: 'a.+'}}"},
+		{fatal + add, tenantT, encryptEntry(t, "topics: [a], copies: [{topic: a, from: b}]")},
+		{fatal + remove, encryptEntry(t, "topics: [t.a]"), tenantT},
 		{"", maskEntry(`\t.a`, "x"), tenantT},
 		{"move mask before encrypt", encryptEntry(t, "topics: [a*]"), tenantT, maskEntry("ab", "x")},
 		{"", encryptEntry(t, "topics: [a]"), "{mask: {rules: [{topics: [a], part: key, remove: [x]}]}}"},
-		{"headers: they have no effect", tenantT, encryptEntry(t, "topics: ['*']"), encryptEntry(t, "topics: [a], headers: [h]")},
-		{"headers: they have no effect", encryptEntry(t, "topics: [ab]"), tenantT, encryptEntry(t, "topics: [a*], headers: [h]")},
+		{fatal + "headers: they have no effect", tenantT, encryptEntry(t, "topics: ['*']"), encryptEntry(t, "topics: [a], headers: [h]")},
+		{fatal + "headers: they have no effect", encryptEntry(t, "topics: [ab]"), tenantT, encryptEntry(t, "topics: [a*], headers: [h]")},
 		{"", tenantT, encryptEntry(t, "topics: [a]"), encryptEntry(t, "topics: [t.a, b], headers: [h]")},
 		{"compression: the list is empty", "{policy: {compression: []}}"},
-		{"not a regular expression", maskEntry(".*", "x")},
-		{"is not supported", maskEntry("a", "'x[1:2]'")},
+		{fatal + "not a regular expression", maskEntry(".*", "x")},
+		{fatal + "is not supported", maskEntry("a", "'x[1:2]'")},
 		{"topics: the list is empty", accessEntry("{allow: true, topics: []}")},
 		{covered, accessEntry("{allow: true, topics: [a*]}, {topics: [ab*, ac]}")},
 		{covered, tenantT, accessEntry("{allow: true, topics: [t.*]}, {topics: [a]}")},
@@ -46,6 +46,23 @@ func TestCheckExaminesTheChain(t *testing.T) {
 		{"", accessEntry("{allow: true, clients: [c], topics: [a]}, {topics: [a]}")},
 	} {
 		checkWarning(t, "filters: ["+strings.Join(c[1:], ", ")+"]", c[0])
+	}
+}
+
+func TestUnmatchedPatternsFailClosed(t *testing.T) {
+	for pattern, advice := range map[string]string{
+		".*": "write ['*']", "^customers$": "write ['customers']", "customers|orders": "write ['customers', 'orders']",
+		"customers, orders": "write ['customers', 'orders']", `^(a\.b.*|c)$`: "write ['a.b*', 'c']", "(a|b)c": "for any of them",
+	} {
+		topics := "topics: ['" + pattern + "']"
+		for _, protecting := range []string{
+			maskEntry(pattern, "x"), encryptEntry(t, topics), accessEntry("{" + topics + "}"),
+			"{schemas: {registry: ['http://127.0.0.1:1'], " + topics + "}}",
+		} {
+			checkWarning(t, "filters: ["+protecting+"]", fatal+advice)
+		}
+		checkWarning(t, "filters: ["+accessEntry("{allow: true, "+topics+"}")+"]", advice)
+		checkWarning(t, "filters: [{shadow: {upstream: ['127.0.0.1:2'], "+topics+"}}]", advice)
 	}
 }
 

@@ -65,7 +65,7 @@ func (s Source) CheckPorts(ctx context.Context) (hints []string, err error) {
 	for _, hint := range f.hints {
 		hints = append(hints, hint.in(name))
 	}
-	hints = append(hints, f.clientWarnings...)
+	hints = append(hints, f.cautions...)
 	problems := f.warnings
 	for _, p := range found {
 		line := f.lines[p.Cluster]

@@ -2,6 +2,7 @@ package file
 
 import (
 	"fmt"
+	"math"
 	"reflect"
 	"slices"
 	"strings"
@@ -36,12 +37,14 @@ func (p Problem) in(name string) string {
 type decoder struct {
 	problems []Problem
 	warnings []Problem // see addWarning
+	cautions []Problem // see addCaution
 	hints    []Problem // see File.hints
 	// Of the cluster that is being decoded: its possible clients, the members of its groups by name,
-	// and the users that the rules of its filters name.
-	clients   possibleClients
-	groups    map[string]groupMembers
-	ruleUsers []namedUser
+	// and the users and topics that the rules of its filters name.
+	clients    possibleClients
+	groups     map[string]groupMembers
+	ruleUsers  []namedUser
+	topicRules []topicRule
 }
 
 func (d *decoder) addProblem(line int, format string, args ...any) {
@@ -74,6 +77,8 @@ func (d *decoder) decode(n *yaml.Node, to reflect.Value) {
 		if n.Tag != "!!null" {
 			to.Set(reflect.New(to.Type().Elem()))
 			d.decode(n, to.Elem())
+		} else {
+			d.addCaution(n.Line, "this key has no value, so it has no effect: indent its keys below it, or remove it")
 		}
 	case to.Kind() == reflect.Struct:
 		d.decodeStruct(n, to)
@@ -84,6 +89,9 @@ func (d *decoder) decode(n *yaml.Node, to reflect.Value) {
 		}
 		for _, e := range n.Content {
 			v := reflect.New(to.Type().Elem()).Elem()
+			if e.Tag == "!!null" && v.Kind() == reflect.Struct {
+				d.addCaution(e.Line, "this element is empty, so all its keys have their defaults: complete it, or remove it")
+			}
 			d.decode(e, v)
 			to.Set(reflect.Append(to, v))
 		}
@@ -97,8 +105,20 @@ func (d *decoder) decode(n *yaml.Node, to reflect.Value) {
 		}
 		if err := plain.Decode(to.Addr().Interface()); err != nil {
 			d.addProblem(n.Line, "invalid value %q: want %s", n.Value, describeValues(to))
+		} else if to.Kind() != reflect.String && isInexact(&plain, to) {
+			d.addCaution(n.Line, "the value %q counts as %v: want %s", n.Value, to, describeValues(to))
 		}
 	}
+}
+
+// isInexact reports whether the yaml package has accepted a value that v cannot hold: it ignores null, and
+// truncates fractions.
+func isInexact(n *yaml.Node, v reflect.Value) bool {
+	var number float64
+	if n.ShortTag() == "!!float" && n.Decode(&number) == nil {
+		return math.IsNaN(number) || !v.CanFloat() && number != math.Trunc(number)
+	}
+	return n.ShortTag() == "!!null"
 }
 
 func (d *decoder) decodeStruct(n *yaml.Node, to reflect.Value) {

@@ -41,8 +41,11 @@ type File struct {
 	isEmpty  bool      // source is a client's properties file without configs
 	warnings []Problem // see addWarning
 	hints    []Problem // what works in another way than its author may expect
-	// clientWarnings are the warnings that the commands print for the same properties files.
-	clientWarnings []string
+	// cautions are those of addCaution and of properties files, as the check prints them.
+	cautions   []string
+	topicRules map[string][]topicRule // by the name of the cluster
+	shadows    []upstream             // the clusters that shadow filters write to
+	services   []Problem              // the servers besides brokers, which no check contacts
 	// The keys of token issuers, by URL: those of this file, and those that were in use before.
 	keys, knownKeys map[string]oauth.Keys
 	log             *slog.Logger
@@ -134,7 +137,7 @@ func (f *File) parse(text []byte) []Problem {
 	}
 	nodes := clusterNodes(root)
 	nameLines := map[string]int{}
-	f.lines = map[string]int{}
+	f.lines, f.topicRules = map[string]int{}, map[string][]topicRule{}
 	listenLines := map[string]int{}
 	for i := range doc.Clusters {
 		c := &doc.Clusters[i]
@@ -158,6 +161,9 @@ func (f *File) parse(text []byte) []Problem {
 	d.checkTenantPrefixes(f.Clusters, nodes)
 	f.warnings = d.warnings
 	f.hints = d.hints
+	for _, c := range d.cautions {
+		f.cautions = append(f.cautions, "warning: "+c.in(f.source.Name))
+	}
 	return d.problems
 }
 
@@ -229,8 +235,10 @@ func (f *File) convertCluster(d *decoder, c *cluster, n *yaml.Node) proxy.Cluste
 	v.SwitchMechanism = f.loadOwnSASL(d, c.SwitchSASL, n)
 	before := len(d.problems)
 	d.groups = f.loadGroups(d, c, n)
-	d.ruleUsers = nil
+	d.ruleUsers, d.topicRules = nil, nil
 	v.Filters = d.createFilters(f, c.Filters)
+	f.topicRules[c.Name] = d.topicRules
+	f.noteServices(n)
 	d.addUserHints(c, &v)
 	v.Routes = f.convertRoutes(d, c.Routes, n)
 	if len(d.problems) > before {

@@ -41,7 +41,7 @@ var filterFactories = map[string]filterFactory{
 	"mask":       newFileFactory(newMaskFilter),
 	"emulate":    newFactory(emulate.New),
 	"access":     newFactory(access.New),
-	"policy":     newFactory(policy.New),
+	"policy":     newPolicyFilter,
 	"rate-limit": newFactory(newRateLimit),
 	"tenant":     newFactory(tenant.New),
 	"chaos":      newFactory(chaos.New),
@@ -73,6 +73,21 @@ func newFileFactory[C any, F filter.Filter](create func(*File, C) (F, error)) fi
 		}
 		return created
 	}
+}
+
+// newPolicyFilter cautions about rules that enforce nothing, or that no topic can meet.
+func newPolicyFilter(d *decoder, f *File, entry filterEntry) filter.Filter {
+	return newFactory(func(c policy.Config) (*policy.Filter, error) {
+		rules := c
+		rules.Users, rules.ExceptUsers, rules.Clients = nil, nil, nil
+		if reflect.ValueOf(rules).IsZero() {
+			d.addCaution(entry.line, "filter policy: it has no rules, so it enforces nothing: add one, or remove the filter")
+		}
+		if c.MaxPartitions > 0 && c.MinPartitions > c.MaxPartitions || c.MaxReplication > 0 && c.MinReplication > c.MaxReplication {
+			d.addCaution(entry.line, "filter policy: a minimum is above its maximum, so no topic can meet both: exchange them")
+		}
+		return policy.New(c)
+	})(d, f, entry)
 }
 
 func newRateLimit(c ratelimit.Config) (*ratelimit.Filter, error) { return ratelimit.New(c, time.Now) }

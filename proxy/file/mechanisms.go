@@ -12,6 +12,7 @@ import (
 	"weir/config"
 	"weir/internal/demand"
 	"weir/internal/lazyregexp"
+	"weir/internal/spelling"
 	"weir/security"
 	"weir/security/connect"
 	"weir/security/jaas"
@@ -43,6 +44,18 @@ func (f *File) readSettings(name string) (security.Setting, error) {
 		return nil, err
 	}
 	f.settings[name] = source.Values
+	for _, key := range slices.Sorted(maps.Keys(source.Values)) {
+		// The file can be that of a broker, with configs of its plugins. So only near misses are reported.
+		near := config.Nearest(config.BrokerScope, key)
+		if near == "" || config.Lookup(config.BrokerScope, key) != nil || spelling.Similar(key, []string{near}) == "" {
+			continue
+		}
+		text := fmt.Sprintf("%s: unknown config %s: did you mean %s?", name, key, near)
+		if strings.HasPrefix(near, "sasl.oauthbearer.expected.") && source.Values[near] == "" {
+			return nil, errors.New(text) // tokens would not be restricted
+		}
+		f.cautions = append(f.cautions, "warning: "+text)
+	}
 	return lookUpIn(source.Values), nil
 }
 

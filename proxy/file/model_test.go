@@ -148,6 +148,9 @@ func generateRules(r *rand.Rand, keyFile string) (m modelRules, text string) {
 	}
 	if r.IntN(5) == 0 {
 		m.prefix = "t."
+		for i := range filters { // without the backslash, the prefix in a pattern is taken for a mistake
+			filters[i] = strings.ReplaceAll(filters[i], "'t.*'", `'\t.*'`)
+		}
 		filters = append(filters, "{tenant: {prefix: t.}}")
 	}
 	return m, "[" + strings.Join(filters, ", ") + "]"

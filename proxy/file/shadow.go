@@ -51,6 +51,7 @@ func newShadowFilter(d *decoder, f *File, entry filterEntry) filter.Filter {
 		d.addProblem(line, "filter shadow: %v", err)
 		return nil
 	}
+	f.shadows = append(f.shadows, upstream{Cluster: there, line: entry.line, needsLogin: true})
 	return created
 }
 

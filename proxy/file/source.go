@@ -72,7 +72,7 @@ func (f *File) loadClientSettings(name string) (security.Setting, error) {
 	}
 	if _, isKnown := f.settings[name]; !isKnown {
 		for line := range strings.Lines(warnings.String()) {
-			f.clientWarnings = append(f.clientWarnings, strings.TrimSpace(line))
+			f.cautions = append(f.cautions, strings.TrimSpace(line))
 		}
 	}
 	f.settings[name] = values

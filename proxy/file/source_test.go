@@ -161,7 +161,11 @@ func TestCheckLogins(t *testing.T) {
 		"upstream: [" + withTLS + "], upstream-tls: {server-name: broker.test, ca: " + ca.File + "}":                   "check the proxy's client certificate",
 		"upstream: [" + withTLS + "], upstream-tls: {server-name: broker.test}":                                        "signed by unknown authority",
 		"upstream: [" + withTLS + "], upstream-tls: {server-name: other.test, " + pair + "}":                           "not other.test",
-		"upstream: ['127.0.0.1:1'], upstream-tls: true":                                                                "",
+		"upstream: [" + withTLS + "]":                                                  "does not respond like a Kafka listener with plaintext",
+		"upstream: ['" + broker + "'], upstream-tls: true":                             "does not respond like a Kafka listener with TLS",
+		"upstream: [" + withSASL + "]":                                                 "requires SASL, and the proxy has no credentials",
+		"upstream: ['127.0.0.1:2'], filters: [{shadow: {topics: [t], " + wrong + "}}]": "correct the proxy's credentials",
+		"upstream: ['127.0.0.1:1'], upstream-tls: true":                                "",
 	} {
 		name := write(t, "state: "+t.TempDir()+"\nclusters: [{name: c, listen: '127.0.0.1:0', mode: single, "+keys+"}]")
 		err := Source{Name: name}.CheckLogins(t.Context())

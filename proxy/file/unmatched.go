@@ -11,8 +11,11 @@ import (
 	saslserver "weir/security/sasl"
 )
 
-// A part of a rule that provably cannot match is a warning. One that probably does not match what
+// A part of a rule that provably cannot match goes to addUnmatched. One that probably does not match what
 // its author means is a hint.
+//
+// A plain name that is no user of the cluster is like an absent topic, and never rejects the file: clusters
+// share rules, and the reload that revokes a password must succeed although a rule still names its user.
 
 // possibleClients says which users and groups the clients of a cluster can have.
 type possibleClients struct {
@@ -75,6 +78,11 @@ func (p *possibleClients) whyNobody(users filter.Users, grants bool) string {
 
 func canBeSubject(pattern string) bool { return strings.ContainsAny(pattern, "=*?[") }
 
+// looksLikeRegexp reports whether a pattern for users or client ids begins as only regular expressions do.
+func looksLikeRegexp(pattern string) bool {
+	return strings.HasPrefix(pattern, ".*") || strings.HasPrefix(pattern, ".+") || strings.HasPrefix(pattern, "^")
+}
+
 // checkUser reports a user in the list key of a rule whom no client can be.
 func (d *decoder) checkUser(key string, l listedName, grants bool, line int) {
 	users := l.userPatterns(grants)
@@ -82,10 +90,15 @@ func (d *decoder) checkUser(key string, l listedName, grants bool, line int) {
 	if _, ok := d.groups[l.text]; ok {
 		advice = fmt.Sprintf("; for the group, write %s%s", filter.GroupPrefix, l.text)
 	}
+	if looksLikeRegexp(l.text) {
+		advice = "; it is not a regular expression: list each user, with * for any characters"
+	}
 	p := &d.clients
 	switch why := p.whyNobody(users, grants); {
 	case why != "":
-		d.addWarning(line, "%s: %q matches no user: %s%s", key, l.text, why, advice)
+		d.addUnmatched(!grants && advice != "", line, "%s: %q matches no user: %s%s", key, l.text, why, advice)
+	case looksLikeRegexp(l.text):
+		d.addUnmatched(!grants, line, "%s: %q matches no user%s", key, l.text, advice)
 	case advice != "":
 		d.addHint(line, "%s: %q is a user%s", key, l.text, advice)
 	case !p.hasCertificates:

@@ -169,7 +169,7 @@ func (d *decoder) decodeUsers(key string, n *yaml.Node, grants bool) (users filt
 			d.addProblem(n.Line, "%s", d.explainMissingGroup(name))
 		default:
 			users = append(users, l.text) // so that the list does not become empty, which stands for all
-			d.addWarning(n.Line, "%s", d.explainMissingGroup(name))
+			d.addUnmatched(!grants, n.Line, "%s", d.explainMissingGroup(name))
 		}
 	}
 	isMember := func(user string) bool { return user != nobody }

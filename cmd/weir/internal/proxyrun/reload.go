@@ -54,6 +54,7 @@ func (r *runningProxy) reload(asked bool) {
 	r.now.Close()
 	r.now = next
 	r.seen = next.ReadState()
+	next.WatchTopics()
 	if err := r.pages.serveAt(next.Status); err != nil {
 		r.log.Error("cannot serve the status endpoints at their new address", "error", err.Error())
 	}

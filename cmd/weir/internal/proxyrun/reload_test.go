@@ -60,3 +60,34 @@ func TestFailedReloadIsTriedAgain(t *testing.T) {
 		t.Errorf("not served: %s\n%s", p.Ready(), text.String())
 	}
 }
+
+func TestRejectedReloadKeepsRules(t *testing.T) {
+	config := filepath.Join(t.TempDir(), "proxy.yaml")
+	save := func(pattern string) {
+		text := "clusters: [{upstream: ['127.0.0.1:1'], listen: '127.0.0.1:0', " +
+			"filters: [{mask: {rules: [{topics: ['" + pattern + "'], remove: [phone]}]}}]}]"
+		if err := os.WriteFile(config, []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	save("*")
+	now, err := file.Read(config)
+	if err != nil {
+		t.Fatal(err)
+	}
+	p, err := proxy.Start(proxy.Config{Clusters: now.Clusters})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer p.Close()
+	log := slog.New(slog.DiscardHandler)
+	r := &runningProxy{
+		log: log, proxy: p, pages: &statusPages{log: log}, control: &Control{log: log, proxy: p},
+		ports: &rememberedPorts{}, config: config, now: now,
+	}
+	defer func() { r.now.Close() }()
+	save(".*")
+	if r.reload(true); r.now != now || !strings.Contains(r.failure, "write ['*']") {
+		t.Errorf("the file was replaced: %v, the failure is %q", r.now != now, r.failure)
+	}
+}

@@ -115,6 +115,7 @@ func run(o Options, config string, now *file.File, before *predecessor) (err err
 	defer r.pages.close()
 	r.control.FinishSwitches(held)
 	o.Ready(x.Ready())
+	now.WatchTopics()
 	before.close()
 	return r.serve(signals, again)
 }
