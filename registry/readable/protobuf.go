@@ -1,7 +1,6 @@
 package readable
 
 import (
-	"encoding/binary"
 	"errors"
 	"slices"
 	"strings"
@@ -42,9 +41,7 @@ func parseProtobuf(source string, imports []schema.Import) (*Schema, error) {
 		var err error
 		if p.codec, err = serde.NewCodec(schema.Protobuf, source, imports); err == nil {
 			s := &Schema{proto: p}
-			if first, _, err := p.codec.ReadMessageType([]byte{0}); err == nil {
-				s.addMessages(first.ParentFile().Messages(), 1, nil)
-			}
+			protobuf.EachIndex(p.codec.MessageTypes(), s.addMessage)
 			return s, nil
 		}
 		missing, ok := errors.AsType[*protobuf.UnresolvedError](err)
@@ -64,25 +61,11 @@ func parseProtobuf(source string, imports []schema.Import) (*Schema, error) {
 	return nil, errors.New("it has too many missing imports")
 }
 
-// addMessages adds types whose parent has the encoded indexes path. Indexes do not count map entries.
-func (s *Schema) addMessages(all protoreflect.MessageDescriptors, depth int64, path []byte) {
-	position := int64(0)
-	for i := range all.Len() {
-		m := all.Get(i)
-		if m.IsMapEntry() {
-			continue
-		}
-		own := binary.AppendVarint(slices.Clip(path), position)
-		position++
-		index := append(binary.AppendVarint(nil, depth), own...)
-		if len(s.types) == 0 {
-			index = []byte{0}
-		}
-		t := &Type{name: string(m.FullName()), index: index,
-			format: &protoFormat{s.proto, m, append([]byte{0, 0, 0, 0, 1}, index...)}}
-		s.types, s.proto.types[m.FullName()] = append(s.types, t), t
-		s.addMessages(m.Messages(), depth+1, own)
-	}
+// addMessage adds the type with a full name and an encoded index.
+func (s *Schema) addMessage(name string, index []byte) {
+	m := s.proto.codec.FindMessageType(name)
+	t := &Type{name: name, index: index, format: &protoFormat{s.proto, m, append([]byte{0, 0, 0, 0, 1}, index...)}}
+	s.types, s.proto.types[m.FullName()] = append(s.types, t), t
 }
 
 // isMissing reports whether the schema lacks the type of a field.

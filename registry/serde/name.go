@@ -7,8 +7,8 @@ func (c *Codec) TypeName() string {
 	case *avroFormat:
 		return f.root.Name.String()
 	case *protobufFormat:
-		if all := f.file.Messages(); all.Len() > 0 {
-			return string(all.Get(0).FullName())
+		if len(f.messages) > 0 {
+			return f.messages[0].Name
 		}
 	case *jsonFormat:
 		return f.schema.Schema().Title

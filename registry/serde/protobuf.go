@@ -2,7 +2,6 @@ package serde
 
 import (
 	"bytes"
-	"encoding/binary"
 	"encoding/json"
 	"errors"
 	"strings"
@@ -13,6 +12,7 @@ import (
 	"google.golang.org/protobuf/types/dynamicpb"
 
 	"weir/internal/httpmemory"
+	"weir/registry/protobuf"
 	"weir/registry/schema"
 )
 
@@ -20,63 +20,23 @@ import (
 const maxNesting = 100
 
 type protobufFormat struct {
-	file  protoreflect.FileDescriptor
-	types *protobufTypes
+	messages []protobuf.MessageType
+	types    *protobufTypes
 }
 
 func newProtobuf(text string, imports []schema.Import) (format, error) {
-	types, file, err := linkFiles(text, imports)
+	types, err := linkFiles(text, imports)
 	if err != nil {
 		return nil, err
 	}
-	return &protobufFormat{file, types}, nil
+	messages, err := protobuf.ListMessageTypes(text)
+	return &protobufFormat{messages, types}, err
 }
 
-// readMessageType returns the message type of data, and the data after its header. The header has
-// the position of the type in the file, or a path of positions for a type inside another.
+// readMessageType returns the message type of data, and the data after its message index.
 func (p *protobufFormat) readMessageType(data []byte) (found protoreflect.MessageDescriptor, rest []byte, err error) {
-	readNumber := func() int64 {
-		n, size := binary.Varint(data)
-		if size <= 0 {
-			return -1
-		}
-		data = data[size:]
-		return n
-	}
-	depth := readNumber()
-	if depth < 0 || depth > maxNesting {
-		return nil, nil, errors.New("it has no message index")
-	}
-	isShort := depth == 0 // the first message of the file
-	messages := p.file.Messages()
-	for range max(depth, 1) {
-		position := int64(0)
-		if !isShort {
-			position = readNumber()
-		}
-		i := findMessage(messages, position)
-		if i < 0 {
-			return nil, nil, errors.New("it refers to a message that is not in the schema")
-		}
-		found = messages.Get(i)
-		messages = found.Messages()
-	}
-	return found, data, nil
-}
-
-// findMessage returns the index of the message at a position, or -1. Positions do not count the
-// types that descriptors have for the entries of maps.
-func findMessage(messages protoreflect.MessageDescriptors, position int64) int {
-	for i := range messages.Len() {
-		if messages.Get(i).IsMapEntry() {
-			continue
-		}
-		if position == 0 {
-			return i
-		}
-		position--
-	}
-	return -1
+	name, rest, _, err := protobuf.ReadIndex(p.messages, data)
+	return p.types.message(name), rest, err
 }
 
 func (p *protobufFormat) encode(out, example, json []byte) ([]byte, error) {

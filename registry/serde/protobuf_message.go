@@ -4,6 +4,8 @@ import (
 	"errors"
 
 	"google.golang.org/protobuf/reflect/protoreflect"
+
+	"weir/registry/protobuf"
 )
 
 // ReadMessageType returns the type of a message in Protobuf, and the message itself. data is what
@@ -20,9 +22,16 @@ func (c *Codec) ReadMessageType(data []byte) (protoreflect.MessageDescriptor, []
 // it finds those of the imports and the known types.
 func (c *Codec) FindMessageType(name string) protoreflect.MessageDescriptor {
 	if p, ok := c.format.(*protobufFormat); ok {
-		if found, ok := p.types.names[protoreflect.FullName(name)].(protoreflect.MessageDescriptor); ok {
-			return found
-		}
+		return p.types.message(name)
+	}
+	return nil
+}
+
+// MessageTypes returns the top-level message types of a Protobuf schema, for protobuf.ReadIndex and
+// protobuf.EachIndex.
+func (c *Codec) MessageTypes() []protobuf.MessageType {
+	if p, ok := c.format.(*protobufFormat); ok {
+		return p.messages
 	}
 	return nil
 }

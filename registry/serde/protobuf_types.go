@@ -33,7 +33,7 @@ type protobufTypes struct {
 }
 
 // linkFiles parses a schema and its imports, and finds the types of all fields.
-func linkFiles(text string, imports []schema.Import) (*protobufTypes, protoreflect.FileDescriptor, error) {
+func linkFiles(text string, imports []schema.Import) (*protobufTypes, error) {
 	t := &protobufTypes{
 		files: map[string]protoreflect.FileDescriptor{},
 		names: map[protoreflect.FullName]protoreflect.Descriptor{},
@@ -44,20 +44,26 @@ func linkFiles(text string, imports []schema.Import) (*protobufTypes, protorefle
 	})
 	files, err := protobuf.DescribeFiles(text, imports)
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
-	var last protoreflect.FileDescriptor
 	for _, proto := range files {
 		if proto.GetPackage() == googlePackage && proto != files[len(files)-1] {
 			continue // the library has these types
 		}
 		proto.Dependency = t.paths
-		if last, err = protodesc.NewFile(proto, t); err != nil {
-			return nil, nil, plainError(err)
+		file, err := protodesc.NewFile(proto, t)
+		if err != nil {
+			return nil, plainError(err)
 		}
-		t.addFile(last)
+		t.addFile(file)
 	}
-	return t, last, nil
+	return t, nil
+}
+
+// message returns a message type by its full name, or nil.
+func (t *protobufTypes) message(name string) protoreflect.MessageDescriptor {
+	found, _ := t.names[protoreflect.FullName(name)].(protoreflect.MessageDescriptor)
+	return found
 }
 
 // googlePackage has types for which the JSON mapping of Protobuf has forms of their own.

@@ -1,13 +1,9 @@
 package validate
 
 import (
-	"encoding/binary"
 	"encoding/json"
 	"fmt"
-	"math"
 	"strings"
-
-	"google.golang.org/protobuf/types/descriptorpb"
 
 	"weir/registry/protobuf"
 	"weir/registry/schema"
@@ -25,37 +21,20 @@ type Schema struct {
 }
 
 // Type is a named type of a schema.
-type Type struct {
-	Name   string // with the package or the namespace
-	Nested []Type // defined inside the type
-}
+type Type = protobuf.MessageType
 
 // ParseTypes returns the named types of a schema: the record of an Avro schema, the messages of a
 // Protobuf schema, or the title of a JSON Schema.
 func ParseTypes(format schema.Type, text string) ([]Type, error) {
 	switch format {
 	case schema.Protobuf:
-		file, err := protobuf.Describe(text)
-		if err != nil {
-			return nil, err
-		}
-		return listMessages(file.GetPackage(), file.GetMessageType()), nil
+		return protobuf.ListMessageTypes(text)
 	case schema.JSONSchema:
 		return parseTitle(text), nil
 	case schema.Avro, "":
 		return parseAvroRecord(text), nil
 	}
 	return nil, fmt.Errorf("schemas of the type %.50q are unknown to Weir", format)
-}
-
-// listMessages returns the messages that are defined inside a package or a message.
-func listMessages(outer string, messages []*descriptorpb.DescriptorProto) []Type {
-	var types []Type
-	for _, m := range messages {
-		name := qualifyName(outer, m.GetName())
-		types = append(types, Type{Name: name, Nested: listMessages(name, m.GetNestedType())})
-	}
-	return types
 }
 
 func qualifyName(outer, name string) string {
@@ -95,44 +74,9 @@ func parseAvroRecord(text string) []Type {
 
 // typeName returns the name of the type that the data after a schema id has, or "".
 func (s *Schema) typeName(data []byte) string {
-	path := []int{0}
-	if s.IsProtobuf {
-		path = readPath(data)
+	if !s.IsProtobuf {
+		data = []byte{0} // the first type
 	}
-	types := s.Types
-	name := ""
-	for _, index := range path {
-		if index < 0 || index >= len(types) {
-			return ""
-		}
-		name = types[index].Name
-		types = types[index].Nested
-	}
+	name, _, _, _ := protobuf.ReadIndex(s.Types, data) // an invalid index has no name
 	return name
-}
-
-// maxPath limits how deeply the type of a Protobuf record can be nested.
-const maxPath = 100
-
-// readPath reads where the schema defines the message of a Protobuf record: the index of a message,
-// then the index of a message inside that one, and so on. Their number comes first, and 0 stands
-// for the first message of the schema.
-func readPath(data []byte) []int {
-	count, n := binary.Varint(data)
-	if n <= 0 || count < 0 || count > maxPath {
-		return nil
-	}
-	if count == 0 {
-		return []int{0}
-	}
-	path := make([]int, count)
-	for i := range path {
-		data = data[n:]
-		var index int64
-		if index, n = binary.Varint(data); n <= 0 || index > math.MaxInt32 {
-			return nil
-		}
-		path[i] = int(index)
-	}
-	return path
 }

@@ -8,21 +8,29 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/reflect/protoreflect"
 
+	"weir/registry/protobuf"
 	"weir/registry/serde"
 )
 
 // protobufFormat is the binary encoding of the messages of a schema.
 type protobufFormat struct{ codec *serde.Codec }
 
-var errNotProtobuf = errors.New("not valid Protobuf for its schema")
+var (
+	errNotProtobuf    = errors.New("not valid Protobuf for its schema")
+	errAmbiguousIndex = errors.New("encoded with an ambiguous message index, because serializers count the nested " +
+		"messages beside a map or a group differently; declare the message at the top level of the schema")
+)
 
 func (f *protobufFormat) mask(m *editor, paths []path, data []byte) ([]byte, bool, error) {
-	kind, content, err := f.codec.ReadMessageType(data)
-	if err != nil {
+	name, content, isAmbiguous, err := protobuf.ReadIndex(f.codec.MessageTypes(), data)
+	switch {
+	case err != nil:
 		return nil, false, errNotProtobuf
+	case isAmbiguous:
+		return nil, false, errAmbiguousIndex
 	}
 	s := scope{level: m.open(paths, data)}
-	if !m.maskMessage(kind, len(data)-len(content), len(data), s) {
+	if !m.maskMessage(f.codec.FindMessageType(name), len(data)-len(content), len(data), s) {
 		return nil, false, errNotProtobuf
 	}
 	masked, changed := m.close()
