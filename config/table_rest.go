@@ -37,6 +37,8 @@ var restTable = []Setting{
 	{Name: "rest.id", Type: String, Null: true, Honoured: true, Weir: true,
 		Doc: "A part of the names that the REST proxy gives consumer instances. It tells several " +
 			"proxies apart."},
+	{Name: "rest.ignore.encrypt.rules", Type: Boolean, Default: "false", Honoured: true, Weir: true,
+		Doc: "Let the REST proxy write fields in plaintext although their schema has an ENCRYPT rule."},
 	{Name: "rest.listeners", Type: List, Honoured: true, Weir: true, Rule: &httpListeners,
 		Doc: "Addresses, each as HTTP://host:port, HTTPS://host:port or host:port, at which this broker serves a " +
 			"REST proxy. Its own ssl.* configs have the prefix rest."},

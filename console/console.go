@@ -324,7 +324,7 @@ func (s *Console) page(pattern string, show func(*cluster, *http.Request) (*page
 					p.Offline = k.explainOffline(r.Context())
 				}
 			}
-			p.Notice = cmp.Or(p.Notice, notices[r.URL.Query().Get("done")])
+			p.Notice = cmp.Or(p.Notice, noticeFor(r.URL.Query()["done"]))
 			if p.Notice != "" && p.Template == "error" {
 				p.Template = "unshown" // the action itself has worked
 			}

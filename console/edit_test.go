@@ -1,6 +1,7 @@
 package console
 
 import (
+	"fmt"
 	"html"
 	"net/http"
 	"net/http/httptest"
@@ -14,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"weir/broker/brokertest"
+	"weir/client"
 	"weir/registry/records"
 	"weir/registry/remote"
 )
@@ -186,4 +188,24 @@ func TestImportEncodesKeysAsFixturesDo(t *testing.T) {
 	s.register("a-key", remote.Schema{Text: paymentSchema})
 	s.importText("a", `{"key":{"amount":12.50},"value":null,"form":"readable"}`)
 	s.stored("a", "0/0", []byte("\x00\x00\x00\x00\x01\x04\x04\xe2\x00"), nil)
+}
+
+func TestFormsRejectFieldsToEncrypt(t *testing.T) {
+	registry := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path != "/schemas/ids/1" && r.URL.Path != "/subjects/orders-value/versions/latest" {
+			w.WriteHeader(http.StatusNotFound)
+			return
+		}
+		fmt.Fprintf(w, `{"id":1,"schema":%q,"metadata":{"tags":{"Payment.note":["PII"]}},"ruleSet":{"domainRules":[`+
+			`{"name":"protect","type":"ENCRYPT","tags":["PII"]},{"name":"positive","type":"CEL"}]}}`, paymentSchema)
+	}))
+	defer registry.Close()
+	s := startWith(t, client.Properties{"schema.registry.url": registry.URL})
+	s.create("orders", 1)
+	s.produce(&kgo.Record{Topic: "orders", Value: []byte("\x00\x00\x00\x00\x01\x04\x04\xe2\x02\x0ccipher")})
+	const rejected = "would store it in plaintext"
+	s.contains(s.submit("/topics/orders/produce", 422, "", "", "value", `{"amount": 1, "note": "4111"}`), rejected, "violate them: positive")
+	s.contains(s.submit("/topics/orders/produce?from=0/0", 422, "cipher", "4111"), rejected)
+	s.contains(s.submit("/topics/orders/produce?from=0/0", 200, "12.50", "12.51"), "was produced. Its schema has conditions")
+	s.contains(s.send("write", 1, `{"value":{"amount":1,"note":"4111"},"valueSchema":1}`).Mistake, rejected)
 }

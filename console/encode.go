@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"weir/registry/records"
+	"weir/registry/serde"
 )
 
 // typedAsJSON marks a field of a form whose JSON is written with a schema.
@@ -70,6 +71,9 @@ func (c *cluster) explainSchemaError(choice schemaChoice, p records.Part, err er
 		return invalid("The %s does not match %s: %s", p, mismatch.Ref, sentence(mismatch.Err.Error()))
 	}
 	switch {
+	case errors.Is(err, serde.ErrPlaintext):
+		return invalid("The %s cannot be encoded: %s. Use the application's serializer, or weir produce --ignore-encrypt-rules.",
+			p, safeText(err.Error()))
 	case !errors.Is(err, records.ErrNoSchema) && !errors.Is(err, records.ErrNoRegistry):
 		return registryFailure(err)
 	case c.schemas == nil:
@@ -107,6 +111,7 @@ func (c *cluster) encodeTyped(ctx context.Context, typed url.Values, old, record
 type schemaOffer struct {
 	Name     string // "" if there is no schema
 	Problem  string
+	Warning  string   // about rules that are not executed
 	Messages []string // the types of a Protobuf schema
 	Message  string
 	Sample   string
@@ -125,6 +130,9 @@ func (c *cluster) offerSchema(ctx context.Context, typed url.Values, old *kgo.Re
 		var d records.Description
 		d, err = c.records.codec.Describe(ctx, old.Topic, p, choice.ref)
 		offer.Messages, offer.Message, offer.Sample = d.Messages, d.Message, string(indented(d.Sample))
+		if d.Warning != "" {
+			offer.Warning = sentence(d.Warning)
+		}
 		if choice.ref.In == records.InFile {
 			offer.Messages = nil // the record cannot say that it has another type
 		}

@@ -44,8 +44,17 @@ var notices = map[string]string{
 	"registered": "The schema was registered.", "unregistered": "The versions were deleted.",
 	"level": "The compatibility level was changed.",
 	"acl":   "The ACL was added.", "unacl": "The ACL was deleted.", "produced": "The record was produced.",
+	"rules": "Its schema has conditions or transformations that Weir does not execute, so it may violate them.",
 	"produced-librdkafka": "The record was produced. " + describePartitioner(partitioner.Librdkafka),
 	"produced-sarama":     "The record was produced. " + describePartitioner(partitioner.Sarama),
+}
+
+// noticeFor joins the notices of an action. The first is its result, and the others are remarks.
+func noticeFor(done []string) (text string) {
+	for _, name := range done {
+		text += " " + notices[name]
+	}
+	return strings.TrimSpace(text)
 }
 
 // form registers a page with a form. do carries out what was typed, and returns the address of the

@@ -21,6 +21,7 @@ import (
 	"weir/internal/partitioner"
 	"weir/internal/producer"
 	"weir/internal/recordjson"
+	"weir/registry/serde"
 )
 
 const (
@@ -163,6 +164,8 @@ func (c *cluster) parsePart(ctx context.Context, topic string, p *importPart, bo
 			err = fmt.Errorf("%w. To produce each line as a value, use weir produce %s", err, topic)
 		case errors.Is(err, jsonline.ErrNoEncoder):
 			err = fmt.Errorf("%w, and this console has no schema registry configured", err)
+		case errors.Is(err, serde.ErrPlaintext):
+			err = fmt.Errorf("%w. Use the application's serializer, or weir produce --ignore-encrypt-rules", err)
 		case err == nil && policy.Compacted && record.Key == nil:
 			err = errors.New("the record has no key, which a compacted topic requires")
 		}

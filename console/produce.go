@@ -12,6 +12,7 @@ import (
 	"math/rand/v2"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 	"time"
 	"unicode/utf8"
@@ -272,6 +273,11 @@ func (s *Console) produce(k *cluster, r *http.Request) (string, error) {
 	done := "produced"
 	if describePartitioner(keyedBy) != "" {
 		done += "-" + string(keyedBy)
+	}
+	if slices.ContainsFunc(keyAndValue, func(p records.Part) bool {
+		return p.Of(record) != nil && r.PostFormValue(p.String()+"-is") == typedAsJSON && k.offerSchema(ctx, r.PostForm, old, p).Warning != ""
+	}) {
+		done += "&done=rules"
 	}
 	return fmt.Sprintf("/topics/%s/%d/%d?done=%s", t.Topic, record.Partition, record.Offset, done), nil
 }

@@ -11,6 +11,7 @@ import (
 	"weir/client/jsonline"
 	"weir/registry/records"
 	"weir/registry/remote"
+	"weir/registry/serde"
 )
 
 type codec struct{ jsonline.Parser }
@@ -38,6 +39,8 @@ func (c *codec) Encode(ctx context.Context, topic string, text []byte) (control.
 	_, err := c.ParseRecord(ctx, text, &r)
 	if errors.Is(err, jsonline.ErrNoEncoder) {
 		err = fmt.Errorf("%w, but %w", err, errNoRegistry)
+	} else if errors.Is(err, serde.ErrPlaintext) {
+		err = fmt.Errorf("%w: encode it with the application's serializer, and write the bytes", err)
 	}
 	encoded := control.NewRecord{Key: r.Key, Value: r.Value}
 	for _, h := range r.Headers {

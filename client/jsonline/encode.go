@@ -133,7 +133,7 @@ func (p *Parser) write(ctx context.Context, r *kgo.Record, part records.Part, re
 	if err := recordjson.CheckText(json); err != nil { // encoders substitute U+FFFD
 		return err
 	}
-	p.checkMessage(ctx, r.Topic, part, ref)
+	p.checkSchema(ctx, r.Topic, part, ref)
 	if form == recordjson.Readable || form == "" && p.Readable {
 		return p.Codec.Write(ctx, r, part, ref, json)
 	}
@@ -148,18 +148,22 @@ func (p *Parser) write(ctx context.Context, r *kgo.Record, part records.Part, re
 	return err
 }
 
-// checkMessage warns if the message type is a guess.
-func (p *Parser) checkMessage(ctx context.Context, topic string, part records.Part, ref records.Ref) {
-	if ref.Message != "" || p.described[ref] {
+// checkSchema warns if the message type is a guess, or if the schema has rules that are ignored.
+func (p *Parser) checkSchema(ctx context.Context, topic string, part records.Part, ref records.Ref) {
+	if p.described[ref] {
 		return
 	}
 	if p.described == nil {
 		p.described = map[records.Ref]bool{}
 	}
 	p.described[ref] = true
-	if d, err := p.Codec.Describe(ctx, topic, part, ref); err == nil && d.Ambiguous && p.isFirst(part.String()+" message") {
+	d, _ := p.Codec.Describe(ctx, topic, part, ref) // the write reports the error
+	if d.Ambiguous && p.isFirst(part.String()+" message") {
 		p.Warn(part.String()+" message", fmt.Sprintf("%s has several message types: %ss that specify none are written as %s",
 			ref, part, d.Message))
+	}
+	if d.Warning != "" && p.isFirst(d.Warning) {
+		p.Warn("rules of "+ref.String(), d.Warning)
 	}
 }
 
@@ -167,9 +171,12 @@ func (p *Parser) checkMessage(ctx context.Context, topic string, part records.Pa
 func (p *Parser) applyDecoded(ctx context.Context, r *kgo.Record, line *recordjson.Record) error {
 	original := r.Value
 	err := recordjson.CheckText(line.Decoded)
-	if line.Edited && !line.Forced {
+	if line.Edited {
 		shown, _ := p.Codec.Decode(ctx, r, records.Value) // Edit reports the error
-		if number := recordjson.FindRounded(shown.JSON, line.Decoded); number != "" {
+		if shown.JSON != nil {
+			p.checkSchema(ctx, r.Topic, records.Value, shown.Ref)
+		}
+		if number := recordjson.FindRounded(shown.JSON, line.Decoded); number != "" && !line.Forced {
 			return fmt.Errorf(`"decoded" has a rounded copy of %.80s, as jq 1.6 and JavaScript write it: restore the number, `+
 				`remove "decoded" to keep the value, or set "decodedSum": %q to replace it`, number, recordjson.ForcedSum)
 		}

@@ -32,7 +32,7 @@ type Parser struct {
 
 	warned    []string
 	latest    [2]lookup            // by part
-	described map[records.Ref]bool // by checkMessage
+	described map[records.Ref]bool // by checkSchema
 }
 
 // maxTimestamp is the limit of kgo, which converts timestamps to nanoseconds and ignores overflows.

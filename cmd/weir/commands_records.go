@@ -73,6 +73,9 @@ If the topic does not exist, the broker creates it, unless auto.create.topics.en
 			what.Topic, what.IDIn = args[0], records.Location(idIn)
 			what.UseSchemas = what.UseSchemas || idIn != ""
 			f.findRegistry(&what.Schemas)
+			if what.IgnoreEncryptRules && !what.UseSchemas {
+				return errors.New("--ignore-encrypt-rules requires --readable or --encode: other input is written as it is")
+			}
 			return interruptible(func(ctx context.Context) error {
 				return commands.ProduceLines(ctx, f.options(), f.streams(), what)
 			})
@@ -89,6 +92,8 @@ If the topic does not exist, the broker creates it, unless auto.create.topics.en
 	c.PersistentFlags().Lookup("json").Usage = "each line is a record in JSON"
 	f.addRegistry(c, &what.Schemas, "encode", "encode JSON values")
 	c.Flags().BoolVar(&what.Readable, "readable", false, "like --encode, for JSON as the console and consume --readable show it")
+	c.Flags().BoolVar(&what.IgnoreEncryptRules, "ignore-encrypt-rules", false,
+		"write fields in plaintext although their schema has an ENCRYPT rule")
 	c.Flags().Var(filled{&key}, "key", "the `key` of all records")
 	c.Flags().StringArrayVarP(&headers, "header", "H", nil, "add the header `name=value` to all records; can be repeated")
 	c.Flags().Var(filled{&idIn}, "schema-id-in", "write schema ids to this `location`: prefix or header")

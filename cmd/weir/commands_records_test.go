@@ -45,7 +45,9 @@ func newRecordShell(t *testing.T) recordShell {
 		"/schemas/ids/3": {"schema": `["null","string"]`}, "/schemas/ids/4": {"schema": `"bytes"`},
 		"/schemas/guids/61616161-6161-6161-6161-616161616161": events,
 		"/subjects/payments-value/versions/latest":            {"id": 1}, "/subjects/events/versions/latest": {"id": 2},
-		"/subjects/raw-value/versions/latest": {"id": 4},
+		"/subjects/raw-value/versions/latest": {"id": 4}, "/subjects/cards-value/versions/latest": {"id": 40},
+		"/schemas/ids/40": {"schema": paymentSchema, "metadata": json.RawMessage(`{"tags":{"**.note":["PII"]}}`),
+			"ruleSet": json.RawMessage(`{"domainRules":[{"name":"protect","type":"ENCRYPT","tags":["PII"]},{"name":"positive","type":"CEL"}]}`)},
 	}
 	registry := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if responses[r.URL.Path] == nil {
@@ -270,4 +272,16 @@ func TestProduceLargeRecords(t *testing.T) {
 		got[0].Attrs.CompressionType() != gzip {
 		t.Error("the large record is not compressed with gzip")
 	}
+}
+
+func TestProduceRejectsFieldsToEncrypt(t *testing.T) {
+	s := newRecordShell(t)
+	const secret = `{"note":"4111","amount":12.50}`
+	s.expect(1, `rule "protect" encrypts field "note"`, secret, "produce cards --readable")
+	s.expect(1, "add --ignore-encrypt-rules", `{"value":`+secret+`}`, "produce cards --json --encode")
+	s.expect(0, "may violate them: positive", `{"amount":12.50}`, "produce cards --readable")
+	s.expect(0, "stored in plaintext", secret, "produce cards --readable --ignore-encrypt-rules")
+	s.ok("", "produce cards --readable --tombstone --key a")
+	s.ok(`{"valueBase64":"AAAAACgCAmEEBOI="}`, "produce cards --json --readable")
+	s.expect(1, "requires --readable", secret, "produce cards --ignore-encrypt-rules")
 }

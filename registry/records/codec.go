@@ -13,6 +13,7 @@ import (
 	"weir/internal/serializer"
 	"weir/registry/readable"
 	"weir/registry/schema"
+	"weir/registry/serde"
 )
 
 // Codec converts keys and values. The zero Codec has no schemas. It is safe for concurrent use.
@@ -21,6 +22,8 @@ type Codec struct {
 	Files    map[string]*File     // for data without an id, by Part.Subject
 	Formats  [2]serializer.Format // by Part: the built-in serializer of all data, or ""
 	AnySize  bool                 // lifts the limit of maxData, which protects a server's memory
+	// IgnoreEncryptRules writes fields in plaintext instead of returning serde.ErrPlaintext.
+	IgnoreEncryptRules bool
 }
 
 // maxData limits the data to decode, in bytes. As JSON, the data can take much more memory.
@@ -60,8 +63,9 @@ type Decoded struct {
 // parsed is a schema with its format.
 type parsed struct {
 	*readable.Schema
-	kind schema.Type
-	in   string // the subject that selects its context; "" for the default one
+	kind  schema.Type
+	in    string // the subject that selects its context; "" for the default one
+	rules *serde.Rules
 }
 
 var formats = map[schema.Type]string{schema.Avro: "Avro", schema.Protobuf: "Protobuf", schema.JSONSchema: "JSON Schema"}
@@ -184,9 +188,9 @@ func (c Codec) Edit(ctx context.Context, r *kgo.Record, p Part, json []byte) err
 	if err != nil {
 		return err
 	}
-	edited, err := to.root.Edit(payload, json)
+	edited, err := c.encode(to, d.Ref, payload, func(t *readable.Type) ([]byte, error) { return t.Edit(payload, json) })
 	if err != nil {
-		return &Mismatch{d.Ref, err}
+		return err
 	}
 	data := p.Of(r)
 	*p.field(r) = append(slices.Clip(data[:len(data)-len(payload)]), edited...)
@@ -266,9 +270,9 @@ func (c Codec) write(ctx context.Context, r *kgo.Record, p Part, ref Ref, encode
 	if err != nil {
 		return err
 	}
-	payload, err := encode(to.root)
+	payload, err := c.encode(to, ref, nil, encode)
 	if err != nil {
-		return &Mismatch{ref, err}
+		return err
 	}
 	if payload == nil {
 		payload = []byte{} // an empty message is not a tombstone
@@ -284,6 +288,18 @@ func (c Codec) write(ctx context.Context, r *kgo.Record, p Part, ref Ref, encode
 	return nil
 }
 
+// encode returns the payload of every write and edit. original is the payload that an edit replaces.
+func (c Codec) encode(to target, ref Ref, original []byte, convert func(*readable.Type) ([]byte, error)) ([]byte, error) {
+	payload, err := convert(to.root)
+	if err != nil {
+		return nil, &Mismatch{ref, err}
+	}
+	if c.IgnoreEncryptRules {
+		return payload, nil
+	}
+	return payload, to.schema.rules.Check(payload, original, to.root.ShowStandard)
+}
+
 // Description is what a person needs to write a key or a value.
 type Description struct {
 	Format    string
@@ -291,6 +307,7 @@ type Description struct {
 	Message   string   // the one that the Ref selects
 	Ambiguous bool     // Message is only the first of several top-level types
 	Sample    []byte   // in the readable form
+	Warning   string   // about the rules that a write ignores, or ""
 }
 
 // Describe describes the schema that Write would use.
@@ -299,6 +316,10 @@ func (c Codec) Describe(ctx context.Context, topic string, p Part, ref Ref) (Des
 	if err != nil {
 		return Description{}, err
 	}
-	return Description{Format: formats[to.schema.kind], Messages: to.schema.Messages(), Message: to.schema.message(to.root),
-		Ambiguous: ref.Message == "" && ref.In != InFile && len(to.schema.topLevel()) > 1, Sample: to.root.Sample()}, nil
+	d := Description{Format: formats[to.schema.kind], Messages: to.schema.Messages(), Message: to.schema.message(to.root),
+		Ambiguous: ref.Message == "" && ref.In != InFile && len(to.schema.topLevel()) > 1, Sample: to.root.Sample()}
+	if text := to.schema.rules.Warning(c.IgnoreEncryptRules); text != "" {
+		d.Warning = ref.String() + " " + text
+	}
+	return d, nil
 }

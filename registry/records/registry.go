@@ -13,6 +13,7 @@ import (
 	"weir/registry/readable"
 	"weir/registry/remote"
 	"weir/registry/schema"
+	"weir/registry/serde"
 )
 
 const (
@@ -176,6 +177,7 @@ func (r *Registry) fetchSchema(ctx context.Context, key schemaKey) (s parsed, si
 	if s.Schema, err = readable.Parse(s.kind, found.Text, imports); err != nil {
 		return s, 0, fmt.Errorf("the %s schema is invalid: %.300s", strings.TrimSuffix(formats[s.kind], " Schema"), err.Error())
 	}
+	s.rules = serde.NewRules(s.kind, found.Text, imports, found.RuleSet, found.Metadata)
 	for _, other := range imports {
 		size += len(other.Text)
 	}

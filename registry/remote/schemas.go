@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"weir/registry/schema"
+	"weir/registry/state"
 )
 
 // maxReferences limits the schemas that a schema needs, also indirectly.
@@ -24,6 +25,10 @@ type Schema struct {
 	Type       string      `json:"schemaType,omitempty"` // AVRO if it is empty
 	Text       string      `json:"schema"`
 	References []Reference `json:"references,omitempty"`
+
+	// Only lookups by an id or a GUID set these, and requests omit them.
+	Metadata *state.Metadata `json:"-"`
+	RuleSet  *state.RuleSet  `json:"-"`
 }
 
 // Format returns the type of a schema. Registries leave out that of Avro.
@@ -39,8 +44,18 @@ type Reference struct {
 // GetSchema returns the schema with an id. Each context of a registry has its own ids: subject
 // selects the context, and may be empty.
 func (c *Client) GetSchema(ctx context.Context, id int32, subject string) (s Schema, err error) {
-	err = c.get(ctx, SchemaPath(id, subject), &s)
-	return s, err
+	return c.getWithRules(ctx, SchemaPath(id, subject))
+}
+
+func (c *Client) getWithRules(ctx context.Context, path string) (Schema, error) {
+	var found struct {
+		Schema
+		Metadata *state.Metadata `json:"metadata"`
+		RuleSet  *state.RuleSet  `json:"ruleSet"`
+	}
+	err := c.get(ctx, path, &found)
+	found.Schema.Metadata, found.Schema.RuleSet = found.Metadata, found.RuleSet
+	return found.Schema, err
 }
 
 // GetByID is like GetSchema, but also finds a GUID, which is the same in all contexts.
@@ -48,8 +63,7 @@ func (c *Client) GetByID(ctx context.Context, id schema.ID, subject string) (s S
 	if id.Number != 0 {
 		return c.GetSchema(ctx, id.Number, subject)
 	}
-	err = c.get(ctx, "/schemas/guids/"+id.String(), &s)
-	return s, err
+	return c.getWithRules(ctx, "/schemas/guids/"+id.String())
 }
 
 // SchemaPath returns the path that GetSchema requests. It identifies a schema across contexts.

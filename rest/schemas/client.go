@@ -4,10 +4,13 @@ import (
 	"cmp"
 	"context"
 	"crypto/rand"
+	"log/slog"
 	"net/http"
 	"net/url"
+	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 
 	"weir/internal/httpmemory"
@@ -28,6 +31,11 @@ type Error = remote.Refusal
 
 // Client is a client of a schema registry. Several goroutines may use it.
 type Client struct {
+	// IgnoreEncryptRules lets schemas encode the fields of their ENCRYPT rules in plaintext. Set it before
+	// the first use.
+	IgnoreEncryptRules bool
+
+	log    *slog.Logger // may be nil
 	remote *remote.Client
 	cache  *remote.Cache[string, *Schema]
 	origin func() uint64
@@ -39,12 +47,14 @@ type Client struct {
 func New(c remote.Config, origin func() uint64) *Client {
 	c.Setting, c.Timeout, c.MaxResponse = "schema.registry.basic.auth.user.info", requestTime, maxResponse
 	return &Client{remote: remote.New(c), cache: remote.NewCache[string, *Schema](httpmemory.Scale(maxCached)),
-		origin: origin}
+		origin: origin, log: c.Log}
 }
 
 // As returns a client for a user with another transport. It shares c's memory limit, but no schemas.
 func (c *Client) As(transport http.RoundTripper) *Client {
-	return &Client{remote: c.remote.ForUser(transport), cache: c.cache, origin: c.origin, scope: rand.Text()}
+	user := *c
+	user.remote, user.scope = c.remote.ForUser(transport), rand.Text()
+	return &user
 }
 
 // load returns the schema that is cached under a key, or finds and caches it. An age of 0 stands
@@ -118,13 +128,19 @@ func (c *Client) getVersion(
 // schema.
 func (c *Client) Find(ctx context.Context, subject string, s *Schema) (*Schema, error) {
 	key := subjectKey(subject) + "\n" + string(s.Type) + s.source.Text
-	return c.load(key, 0, func() (*Schema, error) {
+	located, err := c.load(key, 0, func() (*Schema, error) {
 		found, err := c.remote.FindVersion(ctx, subject, s.source)
 		if err != nil {
 			return nil, err
 		}
 		return c.locate(ctx, subject, found)
 	})
+	// The lookup is by text, so it can find a version from before the rules of s were added.
+	if err == nil && located.ID != s.ID && s.source.RuleSet != nil {
+		located = new(*located)
+		located.rules, located.warn = slices.Concat(s.rules, located.rules), s.warn
+	}
+	return located, err
 }
 
 // Register returns a schema as a version of a subject. If the subject does not have the schema, it
@@ -171,6 +187,15 @@ func (c *Client) compile(ctx context.Context, s *Schema) error {
 	if err != nil {
 		return err
 	}
+	rules := serde.NewRules(s.Type, s.source.Text, imports, s.source.RuleSet, s.source.Metadata)
+	if !c.IgnoreEncryptRules {
+		s.rules = []*serde.Rules{rules}
+	}
+	s.warn = sync.OnceFunc(func() {
+		if text := rules.Warning(c.IgnoreEncryptRules); text != "" && c.log != nil {
+			c.log.Warn("the REST proxy writes records whose schema "+text, "id", s.ID)
+		}
+	})
 	s.codec, err = serde.NewCodec(s.Type, s.source.Text, imports)
 	return err
 }

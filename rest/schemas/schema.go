@@ -1,6 +1,8 @@
 package schemas
 
 import (
+	"fmt"
+
 	"weir/registry/remote"
 	"weir/registry/schema"
 	"weir/registry/serde"
@@ -15,10 +17,25 @@ type Schema struct {
 
 	source remote.Schema
 	codec  *serde.Codec
+	rules  []*serde.Rules // that Encode checks
+	warn   func()       // logs once which rules are ignored
 }
 
 // Encode converts JSON to the data of a record. The error says what is wrong with the JSON.
-func (s *Schema) Encode(json []byte) ([]byte, error) { return s.codec.Encode(s.ID, json) }
+func (s *Schema) Encode(json []byte) ([]byte, error) {
+	data, err := s.codec.Encode(s.ID, json)
+	if err != nil {
+		return nil, err
+	}
+	for _, rules := range s.rules {
+		if err := rules.Check(data, nil, s.codec.Decode); err != nil {
+			return nil, fmt.Errorf("%w: encode it with the application's serializer, and send it as binary data, or set "+
+				"the REST proxy's config ignore.encrypt.rules=true (in a broker, rest.ignore.encrypt.rules)", err)
+		}
+	}
+	s.warn()
+	return data, nil
+}
 
 // Decode converts the data of a record to JSON.
 func (s *Schema) Decode(data []byte) ([]byte, error) { return s.codec.Decode(data) }

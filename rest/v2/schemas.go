@@ -95,11 +95,10 @@ func (a *API) findSchema(
 			return nil, unusable(42205, fmt.Sprintf("Invalid schema: schema %d is of type %s, not %s",
 				*id, found.Type, kind))
 		}
-		located, err := a.Schemas.Find(ctx, subject, found)
-		if err != nil {
+		if _, err := a.Schemas.Find(ctx, subject, found); err != nil {
 			return nil, explainRegistry(err, "fetching schema version. subject = %s", subject)
 		}
-		return withID(located, found.ID), nil
+		return found, nil // the same text can have another id, and other rules, in the subject
 	case text != nil:
 		cost := httpmemory.SchemaCost(string(*text))
 		if err := httpmemory.FromContext(ctx).Reserve(ctx, cost); err != nil {
@@ -116,17 +115,6 @@ func (a *API) findSchema(
 		return registered, nil
 	}
 	return nil, nil
-}
-
-// withID returns a schema that encodes with the id that the client has chosen. The same schema can
-// have another id in the subject.
-func withID(s *schemas.Schema, id int32) *schemas.Schema {
-	if s.ID == id {
-		return s
-	}
-	chosen := *s
-	chosen.ID = id
-	return &chosen
 }
 
 // explainRegistry returns the error for a schema that the registry has refused, or could not be

@@ -33,6 +33,8 @@ type Writing struct {
 	Key            []byte             // of all records, or nil
 	Headers        []kgo.RecordHeader // are added to all records
 	IDIn           records.Location   // "" for where each line says, or the prefix
+	// IgnoreEncryptRules writes the fields of a schema's ENCRYPT rules in plaintext, instead of failing.
+	IgnoreEncryptRules bool
 	Schemas
 }
 
@@ -125,6 +127,7 @@ func (p *producer) prepareSchemas(ctx context.Context) (err error) {
 		Key:   jsonline.Choice{Subject: key.Subject, Message: key.Message},
 		Value: jsonline.Choice{Subject: value.Subject, Message: value.Message}}
 	p.parser.Codec, err = p.newCodec(ctx, w.Topic, w.Schemas)
+	p.parser.Codec.IgnoreEncryptRules = w.IgnoreEncryptRules
 	return err
 }
 

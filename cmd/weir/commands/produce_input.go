@@ -16,6 +16,7 @@ import (
 	"weir/client/jsonline"
 	"weir/internal/recordjson"
 	"weir/registry/records"
+	"weir/registry/serde"
 )
 
 // maxLine limits the memory for a line or an element of an array. It fits maxRecord in Base64.
@@ -179,6 +180,8 @@ func (in *input) advise(err error) error {
 		return fmt.Errorf("%w. To produce each line as a value, omit --json: weir produce %s", err, in.what.Topic)
 	case errors.Is(err, records.ErrNoFile):
 		return fmt.Errorf("%w: add --schema-file, or --key-schema-file for keys", err)
+	case errors.Is(err, serde.ErrPlaintext):
+		return fmt.Errorf("%w: use the application's serializer, or add --ignore-encrypt-rules", err)
 	case errors.Is(err, jsonline.ErrNoEncoder):
 		return fmt.Errorf("%w: add --encode, or --schema-registry with the registry's URL", err)
 	}

@@ -88,6 +88,7 @@ func (s *RESTSetup) newSchemas() func(*web.Place) *schemas.Client {
 	if len(s.registry) > 0 {
 		shared = schemas.New(remote.Config{URLs: s.registry, Transport: s.registryTransport,
 			User: s.settings.String(registryUser), Log: s.log}, s.origin)
+		shared.IgnoreEncryptRules = s.settings.Bool("rest.ignore.encrypt.rules")
 	}
 	return func(p *web.Place) *schemas.Client {
 		if shared == nil || s.registryAs == nil {

@@ -1,0 +1,52 @@
+package schemas
+
+import (
+	"errors"
+	"fmt"
+	"log/slog"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+
+	"weir/registry/remote"
+	"weir/registry/serde"
+)
+
+// Schema 2 is schema 1 with rules, and a lookup by their text finds the older one.
+func TestEncodeChecksRules(t *testing.T) {
+	const text = `"schema":"{\"type\":\"record\",\"name\":\"P\",\"fields\":[{\"name\":\"card\",\"type\":\"string\"}]}"`
+	responses := map[string]string{"/schemas/ids/1": text, "/subjects/t-value": `"id":1,"version":1`,
+		"/schemas/ids/2": text + `,"ruleSet":{"domainRules":[{"name":"protect","type":"ENCRYPT"},{"name":"valid","type":"CEL"}]}`}
+	registry := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		fmt.Fprintf(w, "{%s}", responses[r.URL.Path])
+	}))
+	defer registry.Close()
+	for _, c := range []struct {
+		id       int32
+		ignores  bool
+		want     error
+		warnings int
+	}{{1, false, nil, 0}, {2, false, serde.ErrPlaintext, 0}, {2, true, nil, 1}} {
+		var log strings.Builder
+		shared := New(remote.Config{URLs: []string{registry.URL}, Log: slog.New(slog.NewTextHandler(&log, nil))}, nil)
+		shared.IgnoreEncryptRules = c.ignores
+		client := shared.As(http.DefaultTransport)
+		byID, err := client.Get(t.Context(), c.id, "")
+		if err != nil {
+			t.Fatal(err)
+		}
+		located, err := client.Find(t.Context(), "t-value", byID)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, s := range []*Schema{byID, located} {
+			if _, err := s.Encode([]byte(`{"card":"4111"}`)); !errors.Is(err, c.want) {
+				t.Errorf("%+v: got the error %v", c, err)
+			}
+		}
+		if strings.Count(log.String(), "stored in plaintext") != c.warnings || strings.Count(log.String(), "them: valid") != c.warnings {
+			t.Errorf("%+v: got the log %s", c, &log)
+		}
+	}
+}
