@@ -5,18 +5,15 @@ import (
 	"slices"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/partitioner"
+	"weir/protocol/record"
 )
 
 // SampleTime is how long FindPartitioner may delay a write. Tests on busy machines raise it.
 var SampleTime = 2 * time.Second
-
-const (
-	sampledOffsets    = 500 // the last ones of a partition: older keys may predate added partitions
-	sampledPartitions = 32  // of each leader
-)
 
 // FindPartitioner returns the partitioner that the topic's newest keys prove, so that a tombstone or an
 // update reaches the partition of its key. Without proof, it returns Java's.
@@ -42,8 +39,8 @@ func (r *Reader) SampleKeys(ctx context.Context) *partitioner.Sample {
 	partitions = slices.DeleteFunc(partitions, func(p int32) bool { return bounds[p].Start == bounds[p].End })
 	unread := map[int32][]Span{} // by leader
 	for leader, led := range r.byLeader(partitions) {
-		for _, p := range led[:min(len(led), sampledPartitions)] {
-			from, end := max(bounds[p].Start, bounds[p].End-sampledOffsets), bounds[p].End
+		for _, p := range led[:min(len(led), partitioner.SampledPartitions)] {
+			from, end := max(bounds[p].Start, bounds[p].End-partitioner.SampledOffsets), bounds[p].End
 			unread[leader] = append(unread[leader], Span{Partition: p, Begin: from, From: from, To: end, End: end})
 		}
 	}
@@ -60,14 +57,35 @@ func (r *Reader) SampleKeys(ctx context.Context) *partitioner.Sample {
 	return sample
 }
 
+// SampleKeys is Reader.SampleKeys for a server that has only a Kafka client. It skips large batches.
+func SampleKeys(ctx context.Context, kafka *kgo.Client, topic string) *partitioner.Sample {
+	ctx, cancel := context.WithTimeout(ctx, SampleTime)
+	defer cancel()
+	c := &Client{caller: caller{Client: kafka, apiTimeout: SampleTime}}
+	topics, _ := c.TopicMetadata(ctx, topic) // without partitions, the sample is empty
+	r := c.NewReader(topics[topic], ReadUncommitted)
+	r.Decompressor = smallBatches{}
+	return r.SampleKeys(ctx)
+}
+
+type smallBatches struct{}
+
+// Decompress implements kgo.Decompressor.
+func (smallBatches) Decompress(src []byte, codec kgo.CompressionCodecType) ([]byte, error) {
+	if codec == kgo.CodecNone {
+		return src, nil
+	}
+	return record.Codec(codec).Decompress(nil, src, decodedBytes)
+}
+
 // sampleOnce adds the keys of one fetch to a sample, and returns the spans that are left. One that fails
 // only makes the sample smaller.
 func (r *Reader) sampleOnce(ctx context.Context, leader int32, spans []Span, sample *partitioner.Sample) (left []Span) {
 	chunks, _ := r.fetchOnce(ctx, leader, spans, false, 0)
 	hasAdvanced := false
 	for i, c := range chunks {
-		for _, record := range c.Records {
-			sample.Add(record.Key, c.Partition)
+		for _, found := range c.Records {
+			sample.Add(found.Key, c.Partition)
 		}
 		s := spans[i]
 		hasAdvanced = hasAdvanced || c.Next > s.From

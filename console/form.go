@@ -45,6 +45,9 @@ var notices = map[string]string{
 	"level": "The compatibility level was changed.",
 	"acl":   "The ACL was added.", "unacl": "The ACL was deleted.", "produced": "The record was produced.",
 	"rules": "Its schema has conditions or transformations that Weir does not execute, so it may violate them.",
+	"misfit": "It may have missed its key's partition: Java's partitioner does not fit all keys in this topic. To " +
+		"update or delete a key, specify its partition.",
+	"fits-librdkafka": "Most keys fit librdkafka's partitioner.", "fits-sarama": "Most keys fit sarama's partitioner.",
 	"produced-librdkafka": "The record was produced. " + describePartitioner(partitioner.Librdkafka),
 	"produced-sarama":     "The record was produced. " + describePartitioner(partitioner.Sarama),
 }

@@ -124,9 +124,12 @@ func (c *cluster) importBody(r *http.Request, body []byte, result *importedLines
 	}
 	wrong := c.parsePart(ctx, t.Topic, part, body, result)
 	if wrong == nil {
-		part.Partitioner = c.records.place(ctx, t, part.Partitioner, part.records...)
+		var sample *partitioner.Sample
+		part.Partitioner, sample = c.records.place(ctx, t, part.Partitioner, part.records...)
 		if text := describePartitioner(part.Partitioner); text != "" {
 			result.Warnings["partitioner"] = text
+		} else if text = sample.Warning(part.Partitioner, t.Topic); text != "" {
+			result.Warnings["partitioner"] = sentence(text + ". To choose another, use weir produce --json --partitioner")
 		}
 		state, err := json.Marshal(part.importState)
 		result.Resume, wrong = string(state), err

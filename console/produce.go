@@ -257,9 +257,9 @@ func (s *Console) produce(k *cluster, r *http.Request) (string, error) {
 		partition = int64(old.Partition) // its producer may have another partitioner
 	}
 	record.Partition = int32(partition)
-	var keyedBy partitioner.Kind
+	keyedBy, sample := partitioner.Java, partitioner.NewSample(0)
 	if partition < 0 {
-		keyedBy = k.records.place(r.Context(), t, "", record)
+		keyedBy, sample = k.records.place(r.Context(), t, "", record)
 	}
 	if int(partition) >= len(t.Partitions) {
 		return "", invalid("Topic %s has no partition %d.", t.Topic, partition)
@@ -273,6 +273,12 @@ func (s *Console) produce(k *cluster, r *http.Request) (string, error) {
 	done := "produced"
 	if describePartitioner(keyedBy) != "" {
 		done += "-" + string(keyedBy)
+	}
+	if !sample.Fits(keyedBy) {
+		done += "&done=misfit"
+		for _, better := range sample.Better(keyedBy) {
+			done += "&done=fits-" + string(better)
+		}
 	}
 	if slices.ContainsFunc(keyAndValue, func(p records.Part) bool {
 		return p.Of(record) != nil && r.PostFormValue(p.String()+"-is") == typedAsJSON && k.offerSchema(ctx, r.PostForm, old, p).Warning != ""
@@ -291,33 +297,37 @@ func describePartitioner(k partitioner.Kind) string {
 }
 
 // place sets the partitions of records, and returns their partitioner. If that is "", the first key
-// makes it sample the topic.
-func (c *recordReader) place(ctx context.Context, t kadm.TopicDetail, k partitioner.Kind, all ...*kgo.Record) partitioner.Kind {
+// makes it sample the topic. Otherwise the sample is empty.
+func (c *recordReader) place(
+	ctx context.Context, t kadm.TopicDetail, k partitioner.Kind, all ...*kgo.Record,
+) (partitioner.Kind, *partitioner.Sample) {
 	partitions := int32(len(t.Partitions))
+	sample := partitioner.NewSample(partitions)
 	keyless := rand.Int32N(partitions)
 	for _, r := range all {
 		if r.Partition = keyless; r.Key == nil {
 			continue
 		}
 		if k == "" {
-			k = c.findPartitioner(ctx, t)
+			sample = c.sampleKeys(ctx, t)
+			k = sample.Kind()
 		}
 		r.Partition = k.Partition(r.Key, partitions)
 	}
-	return k
+	return k, sample
 }
 
-// findPartitioner samples a topic within the memory for reads.
-func (c *recordReader) findPartitioner(ctx context.Context, t kadm.TopicDetail) partitioner.Kind {
+// sampleKeys samples a topic within the memory for reads.
+func (c *recordReader) sampleKeys(ctx context.Context, t kadm.TopicDetail) *partitioner.Sample {
 	ctx, cancel := context.WithTimeout(ctx, client.SampleTime)
 	defer cancel()
 	select {
 	case c.reads <- struct{}{}:
 		defer func() { <-c.reads }()
 	case <-ctx.Done():
-		return partitioner.Java
+		return partitioner.NewSample(0)
 	}
 	reader := c.NewReader(t, client.ReadUncommitted)
 	reader.Decompressor = newUnpacker(ctx, maxOne)
-	return reader.FindPartitioner(ctx)
+	return reader.SampleKeys(ctx)
 }

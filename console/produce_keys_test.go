@@ -55,3 +55,15 @@ func TestSearchReadsTimesInTheBrowsersZone(t *testing.T) {
 	s.contains(s.get("/topics/t?where=ms=2026-01-02+17:45&zone=-345", 200), "Found 1 record",
 		"omitted 1 record that could not be parsed, and 1 record that could not be compared")
 }
+
+func TestWritersWarnAboutAnotherPartitioner(t *testing.T) {
+	s := start(t)
+	s.create("orders", 6)
+	for i := range 10 {
+		key := fmt.Append(nil, "user", i)
+		s.produce(&kgo.Record{Topic: "orders", Key: key, Value: key, Partition: partitioner.CRC32(key, 6)})
+	}
+	s.contains(s.send("check", 1, `{"key":"a","value":null}`).Warnings["partitioner"], "whereas librdkafka's fits 10")
+	s.lacks(s.post("/topics/orders/produce", 200, "value", "without a key"), "partitioner")
+	s.contains(s.post("/topics/orders/produce", 200, "key", "a"), "The record was produced. It may have missed", "keys fit librdkafka's")
+}

@@ -98,3 +98,29 @@ func TestReadableRecordsNeedRegistry(t *testing.T) {
 		t.Errorf("got the error %v", err)
 	}
 }
+
+func TestWritesWarnAboutAnotherPartitioner(t *testing.T) {
+	t.Parallel()
+	log := &logged{TB: t}
+	c := Control(log, Start(t, Set("num.partitions", "6")))
+	write := func(by control.Partitioner, keys string) string {
+		w := control.Writing{Topic: "t", Partitioner: by}
+		for _, key := range keys {
+			w.Records = append(w.Records, fmt.Appendf(nil, `{"key": "%c", "value": null}`, key))
+		}
+		result, err := c.API.WriteJSON(t.Context(), w)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return strings.Join(result.Warnings, "\n")
+	}
+	if got := write("librdkafka", "abcdefgh") + write(control.CRC32, "abcdefgh"); got != "" {
+		t.Errorf("got the warning %s", got)
+	}
+	if got := write("sarama", "a"); !strings.Contains(got, "whereas librdkafka's fits 8") {
+		t.Errorf("got the warning %q", got)
+	}
+	if c.Produce("t", NewRecord{Key: []byte("a")}); !strings.Contains(log.text, "Java's partitioner does not fit") {
+		t.Errorf("got the warning %q", log.text)
+	}
+}

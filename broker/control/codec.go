@@ -113,12 +113,13 @@ func (c *Control) WriteJSON(ctx context.Context, w Writing) (result WriteResult,
 		}
 	}
 	result.Warnings = append(result.Warnings, c.SchemaWarnings(ctx, w.Topic, records)...)
+	result.Warnings = append(result.Warnings, c.PartitionerWarnings(ctx, w.Topic, w.Partitioner, records)...)
 	result.Records, err = c.Write(ctx, w.Topic, w.Partitioner, records)
 	return result, err
 }
 
-// subjectsTimeout is how long a warning may delay a write.
-const subjectsTimeout = 2 * time.Second
+// warningTimeout is how long a warning may delay a write.
+const warningTimeout = 2 * time.Second
 
 // SchemaWarnings describes keys and values that are plain text although the topic has a schema for them.
 // It returns nothing if the schema registry does not respond.
@@ -142,7 +143,7 @@ func (c *Control) SchemaWarnings(ctx context.Context, topic string, records []Ne
 		v.server.SchemaTopic != "" && v.Topic(v.server.SchemaTopic) == nil { // a request would create it
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, subjectsTimeout)
+	ctx, cancel := context.WithTimeout(ctx, warningTimeout)
 	defer cancel()
 	config := v.server.SchemaClient
 	config.Log = nil

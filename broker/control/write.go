@@ -36,7 +36,7 @@ type Written struct {
 // Partitioner is the hash function that chooses the partition of a key.
 type Partitioner string
 
-// The partitioners. "" stands for Murmur2.
+// The usual partitioners. "" stands for Murmur2. All names of weir produce --partitioner are valid.
 const (
 	Murmur2 Partitioner = "murmur2" // of Java, KafkaJS and franz-go
 	CRC32   Partitioner = "crc32"   // of librdkafka
@@ -48,8 +48,9 @@ const batchBytes = 16 << 10
 // Write writes records with acks=all. It creates the topic if the broker creates topics on first use.
 // An error says how many records were written before it.
 func (c *Control) Write(ctx context.Context, topic string, by Partitioner, records []NewRecord) ([]Written, error) {
-	if by != "" && by != Murmur2 && by != CRC32 {
-		return nil, invalid("unknown partitioner %q: use %s or %s", by, Murmur2, CRC32)
+	kind, err := partitioner.Parse(string(by))
+	if err != nil {
+		return nil, invalid("unknown partitioner %q: %v", by, err)
 	}
 	v, err := ensureTopic(ctx, c, topic)
 	if err != nil {
@@ -64,7 +65,7 @@ func (c *Control) Write(ctx context.Context, topic string, by Partitioner, recor
 		if r.Timestamp != nil && *r.Timestamp < 0 {
 			return nil, invalid("record %d: the timestamp %d is before 1970", i+1, *r.Timestamp)
 		}
-		p := partitionOf(r, by, int32(len(byPartition)))
+		p := partitionOf(r, kind, int32(len(byPartition)))
 		byPartition[p] = append(byPartition[p], i)
 	}
 	done, now := 0, v.server.Now().UnixMilli()
@@ -108,14 +109,12 @@ func ensureTopic(ctx context.Context, c *Control, topic string) (v view, err err
 	return v, err
 }
 
-func partitionOf(r NewRecord, by Partitioner, partitions int32) int32 {
+func partitionOf(r NewRecord, by partitioner.Kind, partitions int32) int32 {
 	switch {
 	case r.Partition != nil:
 		return *r.Partition
-	case r.Key != nil && by == CRC32:
-		return partitioner.CRC32(r.Key, partitions)
 	case r.Key != nil:
-		return partitioner.Murmur2(r.Key, partitions)
+		return by.Partition(r.Key, partitions)
 	}
 	return 0 // reads are by partition, so spreading the records would change their order
 }

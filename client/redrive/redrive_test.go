@@ -411,3 +411,14 @@ func TestCountsOmittedRecordsOnce(t *testing.T) {
 	b.check(err)
 	b.run(Options{Where: filter}, "orders:1", "The filter omitted 1 record that could not be parsed, and 1 record that could not be compared.")
 }
+
+func TestWarnsAboutAnotherPartitioner(t *testing.T) {
+	b := start(t)
+	for i := range partitioner.MinKeys - 1 {
+		r := dead(fmt.Sprint(i))
+		r.Topic, r.Partition = "orders", partitioner.CRC32(r.Key, 2)
+		b.write(r)
+	}
+	b.write(dead("0"))
+	b.run(Options{To: "orders"}, "orders:1", "whereas librdkafka's fits 15")
+}

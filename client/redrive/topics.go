@@ -115,8 +115,11 @@ func (r *run) partitionerOf(ctx context.Context, d *destination) partitioner.Kin
 		reader.Decompressor = r.Decompressor()
 	}
 	// An interrupted run still sends this record.
-	if d.keyedBy = reader.FindPartitioner(context.WithoutCancel(ctx)); d.keyedBy != partitioner.Java {
+	sample := reader.SampleKeys(context.WithoutCancel(ctx))
+	if d.keyedBy = sample.Kind(); d.keyedBy != partitioner.Java {
 		r.note("The redrive uses %s's partitioner, which fits the keys in topic %s.", d.keyedBy, d.Topic)
+	} else if text := sample.Warning(d.keyedBy, d.Topic); text != "" {
+		r.note("Redriven %s.", text)
 	}
 	return d.keyedBy
 }

@@ -64,3 +64,13 @@ func TestWhereAcceptsWhatDecodePrints(t *testing.T) {
 	s.expect(0, "Write a number such as 1000", "", "consume payments --where amount!=1,000")
 	s.expect(1, "has no value", "", "consume payments --where amount>")
 }
+
+func TestProduceWarnsAboutAnotherPartitioner(t *testing.T) {
+	s := newRecordShell(t)
+	s.ok("", "topics create t -p 6")
+	const keys = "a\t1\nb\t1\nc\t1\nd\t1\ne\t1\nf\t1\ng\t1\nh\t1\n"
+	s.ok(keys, "produce t --keys --partitioner crc32")
+	s.ok(keys, "produce t --keys --partitioner librdkafka")
+	s.expect(0, "sarama's partitioner does not fit", "a\t2", "produce t --keys --partitioner fnv1a")
+	s.expect(0, "whereas librdkafka's fits 8", keys, "produce t --keys")
+}

@@ -64,8 +64,11 @@ If the topic does not exist, the broker creates it, unless auto.create.topics.en
 			if idIn != "" && !slices.Contains(idLocations, idIn) {
 				return fmt.Errorf("--schema-id-in %q: must be prefix or header", idIn)
 			}
-			if what.Partitioner = partitioner.Kind(keyedBy); keyedBy != "" && !slices.Contains(partitioner.Kinds, what.Partitioner) {
-				return fmt.Errorf("--partitioner %q: must be java (murmur2), librdkafka (CRC32) or sarama (FNV-1a)", keyedBy)
+			if keyedBy != "" {
+				var err error
+				if what.Partitioner, err = partitioner.Parse(keyedBy); err != nil {
+					return fmt.Errorf("--partitioner %q: %w", keyedBy, err)
+				}
 			}
 			if c.Flags().Changed("partition") {
 				what.Partition = &partition
@@ -86,7 +89,7 @@ If the topic does not exist, the broker creates it, unless auto.create.topics.en
 	c.Flags().BoolVar(&what.KeepPartitions, "keep-partitions", false,
 		"with --json, write each record to the partition that its line specifies")
 	c.Flags().Int32VarP(&partition, "partition", "p", 0, "write all records to the partition with this `number`")
-	c.Flags().Var(filled{&keyedBy}, "partitioner", "partition keys as this `client` does: java, librdkafka or sarama")
+	c.Flags().Var(filled{&keyedBy}, "partitioner", "partition keys as this `client` does: java (murmur2), librdkafka (crc32) or sarama (fnv1a)")
 	c.Flags().BoolVar(&what.Tombstone, "tombstone", false, "write a null value for --key, or else for the key in each line")
 	c.Flags().Var(filled{&what.ValueFile}, "value-file", "write this whole `file` as one value; - for standard input")
 	c.PersistentFlags().Lookup("json").Usage = "each line is a record in JSON"

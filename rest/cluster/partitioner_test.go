@@ -1,11 +1,18 @@
 package cluster
 
 import (
+	"bytes"
+	"log/slog"
+	"strings"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"weir/broker/brokertest"
+	"weir/client"
+	keyed "weir/internal/partitioner"
+	"weir/internal/testwait"
 )
 
 // idle is a cluster without records that wait for a broker.
@@ -77,4 +84,38 @@ type observed struct{ last **partitionerOfTopic }
 func (o observed) ForTopic(topic string) kgo.TopicPartitioner {
 	*o.last = partitioner{}.ForTopic(topic).(*partitionerOfTopic)
 	return *o.last
+}
+
+// lines is a log whose lines a test can wait for.
+type lines chan string
+
+func (l lines) Write(line []byte) (int, error) { l <- string(line); return len(line), nil }
+
+func TestLogsAnotherPartitioner(t *testing.T) {
+	defer func(before time.Duration) { client.SampleTime = before }(client.SampleTime)
+	client.SampleTime = time.Minute // the machine may be busy
+	p, err := NewProducer([]kgo.Opt{kgo.SeedBrokers(brokertest.Start(t, brokertest.Set("num.partitions", "6")).Addr())})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer p.Client.Close()
+	log, ctx := make(lines, 1), testwait.Context(t)
+	p.Log = slog.New(slog.NewTextHandler(log, nil))
+	for i, key := range bytes.Fields([]byte("a b c d e f g h new")) {
+		r := &kgo.Record{Topic: "t", Key: key, Partition: keyed.CRC32(key, 6)}
+		if i == 8 {
+			r.Partition = AnyPartition
+		}
+		if err := p.Wait(ctx, p.Send(r)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	select {
+	case line := <-log:
+		if !strings.Contains(line, "in topic t, whereas librdkafka's fits") {
+			t.Error(line)
+		}
+	case <-ctx.Done():
+		t.Error("the log has no warning")
+	}
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"net/http"
 	"slices"
 	"time"
@@ -14,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/producer"
+	"weir/internal/repeats"
 )
 
 const (
@@ -27,6 +29,9 @@ type Producer struct {
 	Client *kgo.Client
 	// Within limits how long a record waits for the cluster.
 	Within   time.Duration
+	// Log gets a warning for a topic whose keys contradict the partitioner. It may be nil.
+	Log *slog.Logger
+	sampled repeats.Filter // topics
 	patience patience
 	sizes    topicSizes
 }
@@ -84,6 +89,7 @@ func (d *Delivery) Done() <-chan struct{} { return d.done }
 func (p *Producer) Send(r *kgo.Record) *Delivery { return p.send(r, nil) }
 
 func (p *Producer) send(r *kgo.Record, s *Sequence) *Delivery {
+	p.checkKeys(r)
 	d := &Delivery{topic: r.Topic, wanted: r.Partition, record: r, done: make(chan struct{}), sequence: s}
 	p.Client.Produce(p.patience.context(p.Within), r, func(_ *kgo.Record, err error) {
 		p.sizes.note(r, err)

@@ -70,6 +70,7 @@ func New(c Config) (*API, error) {
 		client.Close()
 		return nil, err
 	}
+	a.producer.Log = c.Log
 	dial, _ := client.OptValue(kgo.Dialer).(func(context.Context, string, string) (net.Conn, error))
 	a.consumers = cmp.Or(c.Consumers, NewConsumers(c)).For(c.Owner, slices.Concat(c.Client, c.Consumer), dial, a.admin)
 	a.routes = a.newRoutes()

@@ -45,6 +45,7 @@ func New(c Config) (*API, error) {
 		admin.Close()
 		return nil, err
 	}
+	producer.Log = c.Log
 	a := &API{Config: c, producer: producer, admin: admin}
 	a.routes = a.newRoutes()
 	return a, nil

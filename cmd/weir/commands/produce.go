@@ -142,6 +142,7 @@ type producer struct {
 	batchLimit   atomic.Int32 // of a batch with several records
 	fits         int          // the size up to which records are batched; see readLimit
 	isLimitKnown bool
+	isSampled bool
 	alone        *producing.Writer // for larger records
 	topic        kadm.TopicDetail  // at the start
 	needsSchema  [2]bool           // by part: the topic has a schema, and no record without one has been reported yet
@@ -327,7 +328,7 @@ func (p *producer) place(ctx context.Context, n *numbered) error {
 		return fmt.Errorf("topic %s has no partition %d: it has %s; add partitions, or omit %s",
 			p.what.Topic, id, count(p.partitions, "partition"), flag)
 	}
-	if !n.placed && n.record.Key != nil && p.what.Partitioner == "" {
+	if !n.placed && n.record.Key != nil && !p.isSampled {
 		p.choosePartitioner(context.WithoutCancel(ctx)) // the line is sent even after an interrupt
 	}
 	n.keyedBy = p.what.Partitioner
@@ -336,16 +337,18 @@ func (p *producer) place(ctx context.Context, n *numbered) error {
 
 func (p *producer) choosePartitioner(ctx context.Context) {
 	sample := p.NewReader(p.topic, client.ReadUncommitted).SampleKeys(ctx)
-	switch p.what.Partitioner = sample.Kind(); {
-	case p.what.Partitioner != partitioner.Java:
-		p.clear()
-		p.lock.Lock()
-		defer p.lock.Unlock()
-		fmt.Fprintf(p.Err, "%s: using %s's partitioner, which fits the keys in topic %s; --partitioner chooses another\n",
-			p.Server, p.what.Partitioner, p.what.Topic)
-	case p.what.Tombstone && !sample.Fits(partitioner.Java):
-		p.warnf("the tombstones may miss their keys: they use Java's partitioner, which does not fit all keys in topic %s. "+
-			"Pass the producers' --partitioner, or the key's --partition", p.what.Topic)
+	p.isSampled = true
+	if p.what.Partitioner == "" {
+		if p.what.Partitioner = sample.Kind(); p.what.Partitioner != partitioner.Java {
+			p.clear()
+			p.lock.Lock()
+			fmt.Fprintf(p.Err, "%s: using %s's partitioner, which fits the keys in topic %s; --partitioner chooses another\n",
+				p.Server, p.what.Partitioner, p.what.Topic)
+			p.lock.Unlock()
+		}
+	}
+	if text := sample.Warning(p.what.Partitioner, p.what.Topic); text != "" {
+		p.warnf("%s. Pass the producers' --partitioner, or the key's --partition", text)
 	}
 }
 

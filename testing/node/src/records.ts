@@ -31,8 +31,8 @@ export interface RecordOptions {
   partition?: number;
   /** The milliseconds since 1970. */
   timestamp?: number;
-  /** How a key chooses the partition: as in KafkaJS and Java (the default), or as in librdkafka. */
-  partitioner?: "murmur2" | "crc32";
+  /** How a key chooses the partition: as in KafkaJS and Java (the default), in librdkafka, or in sarama. */
+  partitioner?: "java" | "murmur2" | "librdkafka" | "crc32" | "sarama" | "fnv1a";
   /** Encodes the value with the topic's schema, and the key if it has one. */
   readable?: boolean;
 }
