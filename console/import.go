@@ -91,12 +91,13 @@ type importState struct {
 type importPart struct {
 	importState
 	isFirst, isLast bool
+	currentTime bool // replaces the records' timestamps
 	records         []*kgo.Record
 	numbers         []int // the line of each record, or its element in an array
 }
 
 func newImportPart(query url.Values) (*importPart, error) {
-	p := &importPart{isLast: !query.Has("more")}
+	p := &importPart{isLast: !query.Has("more"), currentTime: query.Has("current-time")}
 	if resume := query.Get("resume"); resume != "" {
 		if err := json.Unmarshal([]byte(resume), &p.importState); err != nil {
 			return nil, invalid("The position in the file is invalid.")
@@ -150,7 +151,7 @@ func (c *cluster) importBody(r *http.Request, body []byte, result *importedLines
 // parsePart parses the complete records in body, up to the first mistake.
 func (c *cluster) parsePart(ctx context.Context, topic string, p *importPart, body []byte, result *importedLines) error {
 	policy := c.PolicyOf(ctx, topic)
-	parser := jsonline.Parser{Codec: c.records.codec, Retention: policy.Retention,
+	parser := jsonline.Parser{Codec: c.records.codec, Retention: policy.Retention, CurrentTime: p.currentTime,
 		Warn: func(kind, text string) { result.Warnings[kind] = sentence(fmt.Sprintf("%s: %s", p.At, text)) }}
 	for {
 		n, text, err := p.Split(body[result.Used:], p.isLast)

@@ -85,3 +85,12 @@ func TestRefusedImport(t *testing.T) {
 	readOnly := show(t, Config{Client: loginAs("admin"), ReadOnly: true}, s.brokers()...)
 	readOnly.contains(readOnly.get("/topics/orders/import", 403), "This console is read-only")
 }
+
+func TestImportWithTheCurrentTime(t *testing.T) {
+	s := start(t)
+	s.create("orders", 1)
+	const old = `{"value":"tea","time":"2001-02-03T04:05:06Z"}`
+	s.contains(s.send("check", 1, old).Warnings["retention"], "with the current time")
+	s.lacks(fmt.Sprint(s.send("write&current-time=1", 1, old)), "retention")
+	s.lacks(s.get("/topics/orders/0/0", 200), "2001-")
+}

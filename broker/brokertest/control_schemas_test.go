@@ -124,3 +124,13 @@ func TestWritesWarnAboutAnotherPartitioner(t *testing.T) {
 		t.Errorf("got the warning %q", log.text)
 	}
 }
+
+func TestWriteWithTheCurrentTime(t *testing.T) {
+	t.Parallel()
+	c := Control(t, Start(t))
+	_, err := c.API.WriteJSON(t.Context(), control.Writing{Topic: "t", CurrentTime: true,
+		Records: []json.RawMessage{[]byte(`{"value": "tea", "timestamp": 5}`)}})
+	if got := c.Records("t"); err != nil || len(got) != 1 || got[0].Timestamp == 5 {
+		t.Errorf("got %+v, error %v", got, err)
+	}
+}

@@ -70,6 +70,8 @@ type Writing struct {
 	Records     []json.RawMessage `json:"records"`
 	// Form "readable" encodes all values, and all keys if the topic has a schema for them, except Base64.
 	Form string `json:"form"`
+	// CurrentTime replaces the timestamps of the records.
+	CurrentTime bool `json:"current_time"`
 }
 
 // WriteResult is the result of WriteJSON.
@@ -108,7 +110,7 @@ func (c *Control) WriteJSON(ctx context.Context, w Writing) (result WriteResult,
 				records[i].Headers = append(records[i].Headers, Header(h))
 			}
 		}
-		if records[i].Partition = r.Partition; r.HasTime {
+		if records[i].Partition = r.Partition; r.HasTime && !w.CurrentTime {
 			records[i].Timestamp = &r.Timestamp
 		}
 	}

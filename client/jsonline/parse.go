@@ -26,6 +26,7 @@ type Parser struct {
 	Key, Value Choice
 	IDIn       records.Location // replaces the location that lines name
 
+	CurrentTime bool // ignores the timestamps of lines
 	Retention time.Duration // after which the topic deletes records by their timestamps; 0 for never
 	// Warn is called at most once for each kind of warning, and can be nil.
 	Warn func(kind, text string)
@@ -48,13 +49,13 @@ func (p *Parser) ParseRecord(ctx context.Context, text []byte, r *kgo.Record) (p
 	if parsed.Unknown != "" && p.isFirst("unknown") {
 		p.Warn("unknown", parsed.Unknown+" ignored, as are unknown fields of later records")
 	}
-	if parsed.HasTime {
+	if parsed.HasTime && !p.CurrentTime {
 		if ms := parsed.Timestamp; ms > maxTimestamp || ms < -maxTimestamp {
 			return nil, fmt.Errorf("timestamp %d is not within the years 1678 to 2261: timestamps are milliseconds "+
 				"since 1970", ms)
 		}
 		r.Timestamp = time.UnixMilli(parsed.Timestamp)
-		p.checkTime(r.Timestamp)
+		p.CheckTime(r.Timestamp)
 	}
 	if parsed.HeadersUnordered {
 		slices.SortStableFunc(parsed.Headers, func(a, b recordjson.Header) int { return strings.Compare(a.Key, b.Key) })
@@ -74,15 +75,15 @@ func (p *Parser) ParseRecord(ctx context.Context, text []byte, r *kgo.Record) (p
 	return parsed.Partition, p.encode(ctx, r, records.Value, parsed.Value, parsed.Form)
 }
 
-// checkTime warns about timestamps that would make a record disappear.
-func (p *Parser) checkTime(t time.Time) {
+// CheckTime warns about timestamps that would make a record disappear. ParseRecord calls it.
+func (p *Parser) CheckTime(t time.Time) {
 	ms := t.UnixMilli()
 	if ms >= 1e9 && ms < 1e10 && p.isFirst("seconds") { // as seconds, the years 2001 to 2286
 		p.Warn("seconds", fmt.Sprintf("timestamp %d is in January 1970: timestamps are milliseconds, not seconds", ms))
 	}
 	if p.Retention > 0 && ms >= 0 && time.Since(t) > p.Retention && p.isFirst("retention") {
 		p.Warn("retention", fmt.Sprintf("timestamp %s is older than the topic's retention.ms, so the broker may "+
-			"delete such records within minutes", t.UTC().Format(time.RFC3339)))
+			"delete such records within minutes; to keep them, produce them with the current time", t.UTC().Format(time.RFC3339)))
 	}
 }
 

@@ -74,3 +74,15 @@ func TestProduceWarnsAboutAnotherPartitioner(t *testing.T) {
 	s.expect(0, "sarama's partitioner does not fit", "a\t2", "produce t --keys --partitioner fnv1a")
 	s.expect(0, "whereas librdkafka's fits 8", keys, "produce t --keys")
 }
+
+func TestProduceWithTheCurrentTime(t *testing.T) {
+	s := newRecordShell(t)
+	const old = `{"value":"tea","time":"2001-02-03T04:05:06Z"}`
+	s.expect(0, "with the current time (--current-time)", old, "produce created --json")
+	s.ok("", "topics create t")
+	s.ok(old, "produce t --json --current-time")
+	if got := s.ok("", "consume t --json"); !strings.Contains(got, "tea") || strings.Contains(got, "2001-") {
+		t.Error(got)
+	}
+	s.expect(1, "requires --json", "tea", "produce t --current-time")
+}

@@ -88,6 +88,7 @@ If the topic does not exist, the broker creates it, unless auto.create.topics.en
 	c.Flags().BoolVar(&what.Keys, "keys", false, "each line is a key, a tab and a value")
 	c.Flags().BoolVar(&what.KeepPartitions, "keep-partitions", false,
 		"with --json, write each record to the partition that its line specifies")
+	c.Flags().BoolVar(&what.CurrentTime, "current-time", false, "with --json, replace the records' timestamps with the current time")
 	c.Flags().Int32VarP(&partition, "partition", "p", 0, "write all records to the partition with this `number`")
 	c.Flags().Var(filled{&keyedBy}, "partitioner", "partition keys as this `client` does: java (murmur2), librdkafka (crc32) or sarama (fnv1a)")
 	c.Flags().BoolVar(&what.Tombstone, "tombstone", false, "write a null value for --key, or else for the key in each line")

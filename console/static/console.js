@@ -337,11 +337,11 @@ function follow(area) {
 }
 // sendLines lets the server check the records of a file, or write them. It sends at most a few megabytes
 // at a time, so that the file can have any size. The server says where the last whole record ends.
-async function sendLines(file, action, show) {
+async function sendLines(file, options, show) {
   let records = 0, resume = "";
   for (let at = 0, size = 1 << 20; ;) {
     const last = at + size >= file.size;
-    const query = new URLSearchParams({action, line: 1, resume, ...(last ? {} : {more: 1})});
+    const query = new URLSearchParams({...options, line: 1, resume, ...(last ? {} : {more: 1})});
     const answer = await fetch("?" + query, {method: "POST", headers: {"Content-Type": "application/x-ndjson"}, body: await file.slice(at, at + size).arrayBuffer()});
     const result = await answer.json();
     records += result.Records;
@@ -370,6 +370,7 @@ function importFile(form) {
     halted = false;
     if (!file) return;
     write.disabled = shown.hidden = true;
+    form.elements.now.disabled = writes; // a new check would stop the write
     stop.hidden = bar.parentNode.hidden = false;
     status.className = "note";
     status.textContent = writes ? "Writing…" : "Checking…";
@@ -378,7 +379,7 @@ function importFile(form) {
     const warned = {}, list = lines => notes.replaceChildren(...lines.map(textContent => Object.assign(document.createElement("li"), {textContent})));
     list([]);
     try {
-      end = await sendLines(file, action, (at, records, first, warnings) => {
+      end = await sendLines(file, {action, ...(form.elements.now.checked ? {"current-time": 1} : {})}, (at, records, first, warnings) => {
         if (mine !== run || halted) return false;
         for (const kind in warnings) if (!writes || kind === "partitioner") warned[kind] ??= warnings[kind];
         list(Object.values(warned));
@@ -397,6 +398,7 @@ function importFile(form) {
     }
     if (mine !== run) return;
     stop.hidden = bar.parentNode.hidden = true;
+    form.elements.now.disabled = false;
     write.disabled = writes || !!end.mistake || !end.records;
     if (end.mistake) status.className = "problem";
     if (end.report) list(end.report.map(line => line[0].toUpperCase() + line.slice(1)));
@@ -404,7 +406,7 @@ function importFile(form) {
     if (writes) status.textContent = mistake + plural(end.records) + (end.records === 1 ? " was written." : " were written.");
     else status.textContent = mistake + (end.mistake || end.stopped ? "Nothing was written." : "The file has " + plural(end.records) + ". These are the first:");
   };
-  form.elements.file.addEventListener("change", () => begin("check"));
+  form.addEventListener("change", () => begin("check"));
   form.addEventListener("submit", e => { e.preventDefault(); begin("write"); });
   stop.addEventListener("click", () => { halted = true; });
 }

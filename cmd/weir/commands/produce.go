@@ -26,6 +26,7 @@ type Writing struct {
 	Topic          string
 	Keys           bool               // a line is a key, a tab and a value
 	KeepPartitions bool               // records in JSON go to the partitions that they specify
+	CurrentTime bool // replaces the timestamps of records in JSON
 	Partition      *int32             // of all records, or nil
 	Partitioner    partitioner.Kind   // "" for the one that the topic's keys prove, or else Java's
 	Tombstone      bool               // values are null. Without Key, a line is a key
@@ -63,6 +64,9 @@ func ProduceLines(ctx context.Context, o Options, s Streams, what Writing) error
 		kgo.ProducerBatchMaxBytesFn(func(string) int32 { return p.batchLimit.Load() }))
 	if what.KeepPartitions && !o.JSON {
 		return errors.New("--keep-partitions requires --json: only records in JSON specify a partition")
+	}
+	if what.CurrentTime && !o.JSON {
+		return errors.New("--current-time requires --json: other records always get the current time")
 	}
 	if what.ValueFile != "" && what.ValueFile != "-" {
 		file, err := os.Open(what.ValueFile)
@@ -109,10 +113,16 @@ func ProduceLines(ctx context.Context, o Options, s Streams, what Writing) error
 	default:
 		fmt.Fprintf(s.Err, "%s: each line is a record of topic %s. End with %s.\n", c.Server, what.Topic, endOfInput)
 	}
-	if o.JSON {
-		p.parser.Retention = c.PolicyOf(ctx, what.Topic).Retention
-	}
+	p.parser.CurrentTime = what.CurrentTime
+	p.readRetention(ctx)
 	return p.run(ctx, time.Duration(timeout)*time.Millisecond)
+}
+
+// readRetention lets the parser warn about timestamps that are past the topic's retention.
+func (p *producer) readRetention(ctx context.Context) {
+	if p.JSON && p.partitions > 0 && !p.what.CurrentTime {
+		p.parser.Retention = p.PolicyOf(ctx, p.what.Topic).Retention
+	}
 }
 
 // prepareSchemas tells the parser how to encode keys and values.
@@ -286,6 +296,8 @@ func (p *producer) read(ctx context.Context) error {
 			if p.partitions, err = p.letBrokerCreate(ctx, p.what.Topic); err != nil {
 				return p.Explain(err)
 			}
+			p.readRetention(ctx)
+			p.parser.CheckTime(n.record.Timestamp)
 		}
 		if err := p.place(ctx, n); err != nil {
 			return fmt.Errorf("%s: %w", in.position(), err)

@@ -61,7 +61,12 @@ func (p *producer) newInput(ctx context.Context) *input {
 		in.Scanner = bufio.NewScanner(lines)
 	}
 	in.Buffer(make([]byte, inputSize), maxLine)
-	p.parser.Warn = func(_, text string) { p.warnf("%s: %s", in.position(), text) }
+	p.parser.Warn = func(kind, text string) {
+		if kind == "retention" {
+			text += " (--current-time)"
+		}
+		p.warnf("%s: %s", in.position(), text)
+	}
 	return in
 }
 
