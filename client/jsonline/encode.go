@@ -148,7 +148,7 @@ func (p *Parser) write(ctx context.Context, r *kgo.Record, part records.Part, re
 	return err
 }
 
-// checkSchema warns if the message type is a guess, or if the schema has rules that are ignored.
+// checkSchema warns if the message type or the context is a guess, or if the schema has rules that are ignored.
 func (p *Parser) checkSchema(ctx context.Context, topic string, part records.Part, ref records.Ref) {
 	if p.described[ref] {
 		return
@@ -161,6 +161,9 @@ func (p *Parser) checkSchema(ctx context.Context, topic string, part records.Par
 	if d.Ambiguous && p.isFirst(part.String()+" message") {
 		p.Warn(part.String()+" message", fmt.Sprintf("%s has several message types: %ss that specify none are written as %s",
 			ref, part, d.Message))
+	}
+	if d.GuessedContext != "" && p.isFirst("context") {
+		p.Warn("context", records.ExplainGuess(ref, d.GuessedContext))
 	}
 	if d.Warning != "" && p.isFirst(d.Warning) {
 		p.Warn("rules of "+ref.String(), d.Warning)

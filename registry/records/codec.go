@@ -57,7 +57,17 @@ type Decoded struct {
 	Type   string // the name of the record or the message, or ""
 	JSON   []byte // nil if the data has no schema
 
+	// GuessedContext names the context of the schema, as in "the default context", if others have its id too
+	// and the topic's subject does not decide between them.
+	GuessedContext string
+
 	Serializer serializer.Format // if set, JSON is the only other field
+}
+
+// ExplainGuess returns the warning for a GuessedContext.
+func ExplainGuess(ref Ref, context string) string {
+	return fmt.Sprintf("%s is taken from %s, although other contexts of the registry have this id too: if the fields "+
+		"are wrong, end the registry's URL with /contexts/NAME", ref, context)
 }
 
 // parsed is a schema with its format.
@@ -65,6 +75,7 @@ type parsed struct {
 	*readable.Schema
 	kind  schema.Type
 	in    string // the subject that selects its context; "" for the default one
+	guess string // see Decoded.GuessedContext
 	rules *serde.Rules
 }
 
@@ -170,7 +181,7 @@ func (c Codec) decodeFrame(
 		return Decoded{}, nil, &Mismatch{f.ref(), err}
 	}
 	d.Ref, d.Format, d.Type = f.ref(), formats[s.kind], t.Name()
-	d.Message = s.message(t)
+	d.Message, d.GuessedContext = s.message(t), s.guess
 	return d, payload, nil
 }
 
@@ -308,6 +319,8 @@ type Description struct {
 	Ambiguous bool     // Message is only the first of several top-level types
 	Sample    []byte   // in the readable form
 	Warning   string   // about the rules that a write ignores, or ""
+
+	GuessedContext string // as in Decoded
 }
 
 // Describe describes the schema that Write would use.
@@ -317,7 +330,8 @@ func (c Codec) Describe(ctx context.Context, topic string, p Part, ref Ref) (Des
 		return Description{}, err
 	}
 	d := Description{Format: formats[to.schema.kind], Messages: to.schema.Messages(), Message: to.schema.message(to.root),
-		Ambiguous: ref.Message == "" && ref.In != InFile && len(to.schema.topLevel()) > 1, Sample: to.root.Sample()}
+		Ambiguous: ref.Message == "" && ref.In != InFile && len(to.schema.topLevel()) > 1, Sample: to.root.Sample(),
+		GuessedContext: to.schema.guess}
 	if text := to.schema.rules.Warning(c.IgnoreEncryptRules); text != "" {
 		d.Warning = ref.String() + " " + text
 	}

@@ -34,8 +34,8 @@ type Registry struct {
 	lock     sync.Mutex                       // makes the checks and changes of the caches atomic
 	schemas  *remote.Cache[schemaKey, parsed] // by the size of their text
 	failures *remote.Cache[schemaKey, error]  // of lookups within retryTime
-	// grants has the keys that this client may use, and its running lookups. Only the field in of a value
-	// counts: schemas is keyed by it, because users who see different contexts can resolve an id differently.
+	// grants has the keys that this client may use, and its running lookups. Only the fields in and guess of a
+	// value count: schemas is keyed by in, because users who see different contexts can resolve an id differently.
 	// Without ForUser, it is schemas itself.
 	grants    *remote.Cache[schemaKey, parsed]
 	forValues *remote.Cache[int32, bool] // see isForValues
@@ -107,6 +107,7 @@ func (r *Registry) startLookup(ctx context.Context, key schemaKey) (parsed, *rem
 	defer r.lock.Unlock()
 	grant, isGranted := r.grants.Get(key)
 	if s, ok := r.schemas.Get(schemaKey{key.id, grant.in, key.validates}); ok && isGranted {
+		s.guess = grant.guess
 		return s, nil, nil
 	}
 	if lookup, _ := r.grants.Running(key); lookup != nil {
@@ -132,13 +133,14 @@ func (r *Registry) lookUpSchema(ctx context.Context, key schemaKey) (parsed, err
 	r.lock.Lock()
 	defer r.lock.Unlock()
 	if err == nil {
-		exact := schemaKey{key.id, s.in, key.validates}
+		exact, grant, shared := schemaKey{key.id, s.in, key.validates}, parsed{in: s.in, guess: s.guess}, s
+		shared.guess = "" // it depends on the subject
 		if r.grants != r.schemas {
-			r.grants.StoreFor(grantTime, key, parsed{in: s.in}, 1)
+			r.grants.StoreFor(grantTime, key, grant, 1)
 		} else if key != exact {
-			r.grants.Store(key, parsed{in: s.in}, grantSize)
+			r.grants.Store(key, grant, grantSize)
 		}
-		r.schemas.Store(exact, s, size)
+		r.schemas.Store(exact, shared, size)
 		return s, nil
 	}
 	r.failures.StoreFor(retryTime, key, err, 1)
@@ -157,6 +159,12 @@ func (r *Registry) fetchSchema(ctx context.Context, key schemaKey) (s parsed, si
 	}
 	found, in, err := r.FindByID(ctx, key.id, key.subject)
 	s.kind, s.in = schema.Type(found.Format()), in
+	if found.IsGuess {
+		s.guess = "the default context"
+		if in != "" {
+			s.guess = "context " + strings.Trim(in, ":")
+		}
+	}
 	var imports []schema.Import
 	switch {
 	case remote.IsNotFound(err):

@@ -118,7 +118,7 @@ func (c *Client) FindByID(ctx context.Context, id schema.ID, subject string) (s 
 		in = matches[0]
 	}
 	s, err = c.GetByID(ctx, id, in)
-	s.References = inContextOf(in, s.References)
+	s.References, s.IsGuess = inContextOf(in, s.References), len(matches) > 1
 	return s, in, err
 }
 

@@ -29,6 +29,8 @@ type Schema struct {
 	// Only lookups by an id or a GUID set these, and requests omit them.
 	Metadata *state.Metadata `json:"-"`
 	RuleSet  *state.RuleSet  `json:"-"`
+	// IsGuess is set by FindByID if several contexts have the id, and the subject does not decide between them.
+	IsGuess bool `json:"-"`
 }
 
 // Format returns the type of a schema. Registries leave out that of Avro.

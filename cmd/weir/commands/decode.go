@@ -68,6 +68,8 @@ type decoder struct {
 	tell     func(problem string)
 	told     map[string]bool
 	raw      int // keys and values that were not decoded
+
+	toldInteger, toldContext bool // guesses
 }
 
 // maxProblems limits the reported problems. Binary keys can look like any number of schema ids.
@@ -86,6 +88,16 @@ func (d *decoder) decode(r *kgo.Record, part records.Part) (decoded records.Deco
 	if err != nil && !d.codec.IsLong(r, part, err) {
 		d.raw++
 		d.report(r, adviseRegistry(err))
+	}
+	if decoded.Serializer != "" && d.codec.Formats[part] == "" && !d.toldInteger {
+		d.toldInteger = true
+		d.tell(fmt.Sprintf("the %s at offset %d of partition %d has %d bytes that are not text, so it is shown as an integer, as "+
+			"are others like it. That is a guess: --key-format and --value-format specify the serializer",
+			part, r.Offset, r.Partition, len(part.Of(r))))
+	}
+	if decoded.GuessedContext != "" && !d.toldContext {
+		d.toldContext = true
+		d.tell(records.ExplainGuess(decoded.Ref, decoded.GuessedContext))
 	}
 	return decoded
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"weir/broker/brokertest"
+	"weir/internal/serializer"
 )
 
 // startRegistry starts a schema registry with the schema of a number, id 1. Its user is ada.
@@ -136,6 +137,34 @@ func TestWrongRegistry(t *testing.T) {
 	for url, want := range map[string]string{"": "no schema registry is configured", "registry:8081": "use a URL such as"} {
 		if _, err := connectRegistry(Schemas{URLs: url}, nil, nil); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: got the error %v, want %s", url, err, want)
+		}
+	}
+}
+
+func TestReadableSaysWhatItGuesses(t *testing.T) {
+	t.Parallel()
+	responses := map[string]string{
+		"/contexts":                  `[".",".team"]`,
+		"/schemas/ids/5/subjects:.:": `["owner-value"]`, "/schemas/ids/5": `{"schema":"\"string\""}`,
+		"/schemas/ids/5/subjects:.team:": `[":.team:orders-value"]`,
+	}
+	registry := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		_, _ = io.WriteString(w, responses[r.URL.Path+r.URL.Query().Get("subject")])
+	}))
+	defer registry.Close()
+	sh := shell{t, Options{Server: brokertest.Start(t).Addr()}}
+	const encoded, double = "\x00\x00\x00\x00\x05\x02a\n", "\x40\x29\x00\x00\x00\x00\x00\x00\n"
+	for _, c := range []struct {
+		topic, lines       string
+		format             serializer.Format
+		contexts, integers int
+	}{{"dead", encoded + double, "", 1, 1}, {"owner", encoded, "", 0, 0}, {"doubles", double, serializer.Double, 0, 0}} {
+		sh.produce(c.lines+c.lines, Writing{Topic: c.topic})
+		out, said := sh.consume(Reading{Topic: c.topic, Schemas: Schemas{UseSchemas: true, Readable: true, URLs: registry.URL,
+			Formats: [2]serializer.Format{c.format}}})
+		if strings.Count(said, "schema 5 is taken from the default context") != c.contexts ||
+			strings.Count(said, "shown as an integer") != c.integers || strings.Contains(out, "guess") {
+			t.Errorf("topic %s: got %s\n%s", c.topic, out, said)
 		}
 	}
 }
