@@ -91,7 +91,7 @@ type importState struct {
 type importPart struct {
 	importState
 	isFirst, isLast bool
-	currentTime bool // replaces the records' timestamps
+	currentTime     bool // replaces the records' timestamps
 	records         []*kgo.Record
 	numbers         []int // the line of each record, or its element in an array
 }

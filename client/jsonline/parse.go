@@ -26,8 +26,8 @@ type Parser struct {
 	Key, Value Choice
 	IDIn       records.Location // replaces the location that lines name
 
-	CurrentTime bool // ignores the timestamps of lines
-	Retention time.Duration // after which the topic deletes records by their timestamps; 0 for never
+	CurrentTime bool          // ignores the timestamps of lines
+	Retention   time.Duration // after which the topic deletes records by their timestamps; 0 for never
 	// Warn is called at most once for each kind of warning, and can be nil.
 	Warn func(kind, text string)
 

@@ -34,7 +34,9 @@ type place struct {
 }
 
 // NewSample returns an empty sample of a topic with this number of partitions.
-func NewSample(partitions int32) *Sample { return &Sample{partitions, map[place]bool{}, map[Kind]int{}} }
+func NewSample(partitions int32) *Sample {
+	return &Sample{partitions, map[place]bool{}, map[Kind]int{}}
+}
 
 // Add adds a record's key.
 func (s *Sample) Add(key []byte, partition int32) {

@@ -76,7 +76,15 @@ type parsed struct {
 	kind  schema.Type
 	in    string // the subject that selects its context; "" for the default one
 	guess string // see Decoded.GuessedContext
-	rules *serde.Rules
+
+	loadRules func() *serde.Rules // nil if it has none
+}
+
+func (s parsed) rules() *serde.Rules {
+	if s.loadRules == nil {
+		return nil
+	}
+	return s.loadRules()
 }
 
 var formats = map[schema.Type]string{schema.Avro: "Avro", schema.Protobuf: "Protobuf", schema.JSONSchema: "JSON Schema"}
@@ -308,7 +316,7 @@ func (c Codec) encode(to target, ref Ref, original []byte, convert func(*readabl
 	if c.IgnoreEncryptRules {
 		return payload, nil
 	}
-	return payload, to.schema.rules.Check(payload, original, to.root.ShowStandard)
+	return payload, to.schema.rules().Check(payload, original, to.root.ShowStandard)
 }
 
 // Description is what a person needs to write a key or a value.
@@ -332,7 +340,7 @@ func (c Codec) Describe(ctx context.Context, topic string, p Part, ref Ref) (Des
 	d := Description{Format: formats[to.schema.kind], Messages: to.schema.Messages(), Message: to.schema.message(to.root),
 		Ambiguous: ref.Message == "" && ref.In != InFile && len(to.schema.topLevel()) > 1, Sample: to.root.Sample(),
 		GuessedContext: to.schema.guess}
-	if text := to.schema.rules.Warning(c.IgnoreEncryptRules); text != "" {
+	if text := to.schema.rules().Warning(c.IgnoreEncryptRules); text != "" {
 		d.Warning = ref.String() + " " + text
 	}
 	return d, nil

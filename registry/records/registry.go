@@ -185,7 +185,11 @@ func (r *Registry) fetchSchema(ctx context.Context, key schemaKey) (s parsed, si
 	if s.Schema, err = readable.Parse(s.kind, found.Text, imports); err != nil {
 		return s, 0, fmt.Errorf("the %s schema is invalid: %.300s", strings.TrimSuffix(formats[s.kind], " Schema"), err.Error())
 	}
-	s.rules = serde.NewRules(s.kind, found.Text, imports, found.RuleSet, found.Metadata)
+	if found.RuleSet != nil {
+		s.loadRules = sync.OnceValue(func() *serde.Rules {
+			return serde.NewRules(schema.Type(found.Format()), found.Text, imports, found.RuleSet, found.Metadata)
+		})
+	}
 	for _, other := range imports {
 		size += len(other.Text)
 	}

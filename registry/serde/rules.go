@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"sync"
 
 	"weir/registry/schema"
 	"weir/registry/state"
@@ -26,10 +25,11 @@ type Rules struct {
 
 type encryptRule struct {
 	name   string
-	fields func() fieldNames // lazy, because readers never need them
+	fields fieldNames
 }
 
-// NewRules returns the write rules of a schema, or nil. rules and metadata can be nil.
+// NewRules returns the write rules of a schema, or nil. rules and metadata can be nil. It parses the
+// schema again, so callers that also read should wait for the first write.
 func NewRules(kind schema.Type, text string, imports []schema.Import, rules *state.RuleSet, metadata *state.Metadata) *Rules {
 	if rules == nil || rules.EnabledAt == "NONE" {
 		return nil
@@ -39,11 +39,11 @@ func NewRules(kind schema.Type, text string, imports []schema.Import, rules *sta
 		switch ruleType := strings.ToUpper(rule.Type); {
 		case rule.Disabled || rule.Mode == "READ":
 		case ruleType == "ENCRYPT" && len(rule.Tags) > 0:
-			r.encrypting = append(r.encrypting, encryptRule{rule.Name, sync.OnceValue(func() fieldNames {
-				return findTagged(kind, text, imports, metadata, rule.Tags)
-			})})
+			if fields := findTagged(kind, text, imports, metadata, rule.Tags); len(fields) > 0 {
+				r.encrypting = append(r.encrypting, encryptRule{rule.Name, fields})
+			}
 		case ruleType == "ENCRYPT" || ruleType == "ENCRYPT_PAYLOAD":
-			r.encrypting = append(r.encrypting, encryptRule{rule.Name, func() fieldNames { return allFields }})
+			r.encrypting = append(r.encrypting, encryptRule{rule.Name, allFields})
 		default:
 			r.others = append(r.others, rule.Name)
 		}
@@ -59,7 +59,7 @@ func (r *Rules) Warning(isUnchecked bool) string {
 	}
 	var warnings []string
 	for _, rule := range r.encrypting {
-		if isUnchecked && len(rule.fields()) > 0 {
+		if isUnchecked {
 			warnings = append(warnings, fmt.Sprintf("has the ENCRYPT rule %.100q, whose fields are stored in plaintext", rule.name))
 		}
 	}
@@ -78,10 +78,7 @@ func (r *Rules) Check(data, original []byte, decode func([]byte) ([]byte, error)
 		return nil
 	}
 	for _, rule := range r.encrypting {
-		if len(rule.fields()) == 0 {
-			continue
-		}
-		if field, ok := r.findPlaintext(rule.fields(), data, original, decode); ok {
+		if field, ok := r.findPlaintext(rule.fields, data, original, decode); ok {
 			what := "the data"
 			if field != "" {
 				what = fmt.Sprintf("field %.100q", field)

@@ -28,10 +28,10 @@ type Producer struct {
 	// Client is the Kafka client. It can send other requests, too.
 	Client *kgo.Client
 	// Within limits how long a record waits for the cluster.
-	Within   time.Duration
+	Within time.Duration
 	// Log gets a warning for a topic whose keys contradict the partitioner. It may be nil.
-	Log *slog.Logger
-	sampled repeats.Filter // topics
+	Log      *slog.Logger
+	sampled  repeats.Filter // topics
 	patience patience
 	sizes    topicSizes
 }

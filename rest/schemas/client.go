@@ -187,12 +187,14 @@ func (c *Client) compile(ctx context.Context, s *Schema) error {
 	if err != nil {
 		return err
 	}
-	rules := serde.NewRules(s.Type, s.source.Text, imports, s.source.RuleSet, s.source.Metadata)
+	rules := sync.OnceValue(func() *serde.Rules {
+		return serde.NewRules(s.Type, s.source.Text, imports, s.source.RuleSet, s.source.Metadata)
+	})
 	if !c.IgnoreEncryptRules {
-		s.rules = []*serde.Rules{rules}
+		s.rules = append(s.rules, rules)
 	}
 	s.warn = sync.OnceFunc(func() {
-		if text := rules.Warning(c.IgnoreEncryptRules); text != "" && c.log != nil {
+		if text := rules().Warning(c.IgnoreEncryptRules); text != "" && c.log != nil {
 			c.log.Warn("the REST proxy writes records whose schema "+text, "id", s.ID)
 		}
 	})

@@ -17,8 +17,8 @@ type Schema struct {
 
 	source remote.Schema
 	codec  *serde.Codec
-	rules  []*serde.Rules // that Encode checks
-	warn   func()       // logs once which rules are ignored
+	rules  []func() *serde.Rules // that Encode checks
+	warn   func()                // logs once which rules are ignored
 }
 
 // Encode converts JSON to the data of a record. The error says what is wrong with the JSON.
@@ -28,7 +28,7 @@ func (s *Schema) Encode(json []byte) ([]byte, error) {
 		return nil, err
 	}
 	for _, rules := range s.rules {
-		if err := rules.Check(data, nil, s.codec.Decode); err != nil {
+		if err := rules().Check(data, nil, s.codec.Decode); err != nil {
 			return nil, fmt.Errorf("%w: encode it with the application's serializer, and send it as binary data, or set "+
 				"the REST proxy's config ignore.encrypt.rules=true (in a broker, rest.ignore.encrypt.rules)", err)
 		}

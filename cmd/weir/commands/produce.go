@@ -26,7 +26,7 @@ type Writing struct {
 	Topic          string
 	Keys           bool               // a line is a key, a tab and a value
 	KeepPartitions bool               // records in JSON go to the partitions that they specify
-	CurrentTime bool // replaces the timestamps of records in JSON
+	CurrentTime    bool               // replaces the timestamps of records in JSON
 	Partition      *int32             // of all records, or nil
 	Partitioner    partitioner.Kind   // "" for the one that the topic's keys prove, or else Java's
 	Tombstone      bool               // values are null. Without Key, a line is a key
@@ -152,7 +152,7 @@ type producer struct {
 	batchLimit   atomic.Int32 // of a batch with several records
 	fits         int          // the size up to which records are batched; see readLimit
 	isLimitKnown bool
-	isSampled bool
+	isSampled    bool
 	alone        *producing.Writer // for larger records
 	topic        kadm.TopicDetail  // at the start
 	needsSchema  [2]bool           // by part: the topic has a schema, and no record without one has been reported yet

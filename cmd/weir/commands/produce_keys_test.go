@@ -158,7 +158,7 @@ func TestProduceWarnsThatTombstonesMayMiss(t *testing.T) {
 	keys := sh.writeKeys("t", partitioner.Librdkafka)
 	sh.produce("x\n", Writing{Topic: "t", Key: []byte("user1"), Partition: new((partitioner.CRC32([]byte("user1"), 6) + 1) % 6)})
 	sh.contains(sh.produce(keys, Writing{Topic: "t", Tombstone: true}), "warning: ", "may miss", "--partitioner", "20 records written")
-	sh.want(sh.produce("x\n", Writing{Topic: "t", Key: []byte("k")}), sh.Server+": 1 record written to topic t\nerror: <nil>")
+	sh.contains(sh.produce("x\n", Writing{Topic: "t", Key: []byte("k")}), "warning: ", "may miss", "1 record written")
 	said := sh.produce(sh.writeKeys("java", partitioner.Java), Writing{Topic: "java", Tombstone: true})
 	sh.want(said, sh.Server+": 20 records written to topic java\nerror: <nil>")
 }
