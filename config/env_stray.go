@@ -39,6 +39,12 @@ func (s *Static) checkStrays(sources []Source) (warnings []Warning, err error) {
 // meant returns the config that a stray variable was probably meant for, and the name of the right
 // variable, which is "" if there is none.
 func (e entry) meant() (key, name string) {
+	for _, end := range []string{"file", ".path"} { // other usual ways to specify a file with a secret
+		base, ok := strings.CutSuffix(e.key, end)
+		if s := Lookup(BrokerScope, base); ok && s != nil && s.Weir && s.Type == Password {
+			return base, e.origin[:len("WEIR_")+len(base)] + "_FILE"
+		}
+	}
 	key, suffix := e.key, ""
 	if base, isFile := strings.CutSuffix(key, ".file"); isFile && lookupBase(key) == nil {
 		key, suffix = base, "_FILE"
@@ -73,8 +79,10 @@ var protections = map[string]func(value string) bool{
 var isOn = demand.Not(demand.OneOf("", "false", "none"))
 
 func isSecureProtocol(value string) bool {
-	value = strings.ToUpper(value)
-	return strings.Contains(value, "SSL") || strings.Contains(value, "SASL") || strings.Contains(value, "HTTPS:")
+	return slices.ContainsFunc(SplitList(strings.ToUpper(value)), func(item string) bool {
+		name, _, _ := strings.Cut(item, "://") // a host name can contain these letters too
+		return strings.Contains(name, "SSL") || strings.Contains(name, "SASL") || name == "HTTPS"
+	})
 }
 
 func isProtection(key, value string) bool {
