@@ -165,15 +165,22 @@ func (l *chainLink) whyNoTopic(pattern string, restricts bool) string {
 	return ""
 }
 
+// splitPatterns returns the patterns that a list in one string or a simple regular expression stands for.
+func splitPatterns(text string) []string {
+	patterns := strings.FieldsFunc(text, func(c rune) bool { return strings.ContainsRune("|,; ", c) })
+	for i, p := range patterns {
+		patterns[i] = strings.NewReplacer(".*", "*", ".+", "*", `\.`, ".").Replace(strings.TrimRight(strings.TrimLeft(p, "^("), ")$"))
+	}
+	return patterns
+}
+
 // suggestPatterns returns the advice for a list in one string or a simple regular expression, or "".
 func suggestPatterns(text string) string {
-	var patterns []string
-	for _, p := range strings.FieldsFunc(text, func(c rune) bool { return strings.ContainsRune("|,; ", c) }) {
-		p = strings.NewReplacer(".*", "*", ".+", "*", `\.`, ".").Replace(strings.TrimRight(strings.TrimLeft(p, "^("), ")$"))
+	patterns := splitPatterns(text)
+	for _, p := range patterns {
 		if !topicPattern().MatchString(p) || strings.ContainsAny(p, `\?[`) {
 			return ""
 		}
-		patterns = append(patterns, p)
 	}
 	if len(patterns) == 0 {
 		return ""

@@ -51,18 +51,25 @@ func mayBeRegexp(pattern string) bool {
 	return strings.HasSuffix(pattern, ".*") && !strings.HasSuffix(pattern, `\.*`)
 }
 
+// endsWithSeparator reports whether name is rather the start of names than a whole one, as in orders-.*.
+func endsWithSeparator(name string) bool { return strings.TrimRight(name, "-_.") != name }
+
 // findNearMisses returns a warning for each pattern NAME.* if the rule does not apply to an existing topic NAME.
+// If NAME ends with a separator, the same holds for all topics that begin with it.
 func (r topicRule) findNearMisses(topics []string) (warnings []Problem) {
 	for _, pattern := range r.patterns {
 		if !mayBeRegexp(pattern) {
 			continue
 		}
 		name := strings.TrimSuffix(pattern, ".*")
+		if endsWithSeparator(name) {
+			name += "*"
+		}
 		isMissed := func(topic string) bool { return r.matches([]string{name}, topic) && !r.matches(r.patterns, topic) }
 		if i := slices.IndexFunc(topics, isMissed); i >= 0 {
 			warnings = append(warnings, Problem{r.line, fmt.Sprintf("%s: %q does not match the existing topic %q, "+
-				`because it is not a regular expression: add '%s' to the list, or write '%[4]s\.*' if the dot is intended`,
-				r.link.name, pattern, topics[i], name)})
+				`because it is not a regular expression: add '%s' to the list, or write '%s\.*' if the dot is intended`,
+				r.link.name, pattern, topics[i], name, strings.TrimSuffix(pattern, ".*"))})
 		}
 	}
 	return warnings

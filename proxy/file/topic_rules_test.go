@@ -15,7 +15,7 @@ func TestRulesListExistingTopics(t *testing.T) {
 	t.Parallel()
 	home, other := brokertest.Start(t).Addr(), brokertest.Start(t).Addr()
 	direct := startFiltered(t, home)
-	for _, topic := range []string{"a", "a.eu", "t.a", "t.t.a"} {
+	for _, topic := range []string{"a", "a.eu", "b-eu", "t.a", "t.t.a"} {
 		direct.create(topic)
 	}
 	startFiltered(t, other).create("crm")
@@ -26,6 +26,9 @@ func TestRulesListExistingTopics(t *testing.T) {
 	for _, c := range [][]string{ // the topics, the topic of a warning, and the filters
 		{"a.eu", "a", maskEntry("a.*", "x")},
 		{"a.eu", "", maskEntry(`a\.*`, "x")},
+		{"no existing topic", "a.eu", maskEntry(`a\..*`, "x")},
+		{"no existing topic", "b-eu", maskEntry("b-.*", "x")},
+		{"b-eu", "", accessEntry("{topics: [b-.*, b-*]}")},
 		{"a, a.eu", "", accessEntry("{topics: [a, a.*]}")},
 		{"no existing topic", "", maskEntry("absent.*", "x")},
 		{"far", "", maskEntry("f*", "x")},

@@ -83,6 +83,19 @@ func looksLikeRegexp(pattern string) bool {
 	return strings.HasPrefix(pattern, ".*") || strings.HasPrefix(pattern, ".+") || strings.HasPrefix(pattern, "^")
 }
 
+// meansListedUser reports whether a pattern that matches no user would match one as a list or a simple regular
+// expression. NAME.* and names with spaces do not count, because their last user may just have been revoked.
+func (p *possibleClients) meansListedUser(pattern string) bool {
+	isRegexp := mayBeRegexp(pattern) && endsWithSeparator(strings.TrimSuffix(pattern, ".*"))
+	if !isRegexp && !strings.ContainsAny(pattern, "|,;") {
+		return false
+	}
+	return slices.ContainsFunc(splitPatterns(pattern), func(part string) bool {
+		users := filter.Users{cutUserPrefix(part)}
+		return slices.ContainsFunc(p.listed, func(c filter.Client) bool { return filter.RestrictsUser(users, &c) })
+	})
+}
+
 // checkUser reports a user in the list key of a rule whom no client can be.
 func (d *decoder) checkUser(key string, l listedName, grants bool, line int) {
 	users := l.userPatterns(grants)
@@ -96,6 +109,9 @@ func (d *decoder) checkUser(key string, l listedName, grants bool, line int) {
 	p := &d.clients
 	switch why := p.whyNobody(users, grants); {
 	case why != "":
+		if !grants && advice == "" && p.meansListedUser(l.text) {
+			advice = "; it is neither a list nor a regular expression: list each user, with * for any characters"
+		}
 		d.addUnmatched(!grants && advice != "", line, "%s: %q matches no user: %s%s", key, l.text, why, advice)
 	case looksLikeRegexp(l.text):
 		d.addUnmatched(!grants, line, "%s: %q matches no user%s", key, l.text, advice)

@@ -109,7 +109,7 @@ func TestRulesThatCannotMatch(t *testing.T) {
 	cert, key := ca.Issue(t, "server")
 	tls := fmt.Sprintf("tls: {cert: %s, key: %s, ca: %s}\n  ", cert, key, ca.File)
 	const single = "mode: single\n  "
-	const sasl = "sasl: {mechanisms: [PLAIN], users: [{name: bob, password: b}]}\n  groups: [{name: support, " +
+	const sasl = "sasl: {mechanisms: [PLAIN], users: [{name: bob, password: b}, {name: svc-a, password: b}]}\n  groups: [{name: support, " +
 		"users: [bob, gone]}, {name: typo, users: [bbo]}, {name: empty}, {name: far, member-of: [x]}]\n  "
 	const far = "groups: [{name: far, member-of: [x]}]\n  "
 	readOnly := func(keys string) string { return "filters: [{read-only: {" + keys + "}}]" }
@@ -123,6 +123,12 @@ func TestRulesThatCannotMatch(t *testing.T) {
 		sasl + readOnly("users: [support]"):                  fatal + "for the group, write group:support",
 		sasl + readOnly("users: [Group:none]"):               fatal + `group "none" does not exist`,
 		sasl + readOnly("users: ['.*']"):                     fatal + "not a regular expression",
+		sasl + readOnly("users: ['ann|bob']"):                fatal + "neither a list nor a regular expression",
+		sasl + readOnly("users: ['ann, bob']"):               fatal + "neither a list nor a regular expression",
+		sasl + readOnly("users: ['svc-.*']"):                 fatal + "neither a list nor a regular expression",
+		sasl + readOnly("users: ['auth0|gone']"):             "sasl has no such user",
+		sasl + readOnly("users: [Bob Smith]"):                "sasl has no such user",
+		sasl + readOnly("users: ['bo.*']"):                   "sasl has no such user",
 		sasl + readOnly("except-users: ['.*']"):              "not a regular expression",
 		sasl + readOnly("except-users: ['*']"):               "contains all users of this rule",
 		readOnly("users: ['.*']"):                            fatal + "not a regular expression",
