@@ -67,10 +67,10 @@ func (f *clusterFlags) sourceFor(p process) client.Source {
 	return s
 }
 
-// warnOfVariables warns about misspelled variables, with which a command would use another cluster.
+// warnOfVariables warns about variables without effect, with which a command would use another cluster or config.
 func (p process) warnOfVariables(c *cobra.Command, _ []string) {
 	if c.Flags().Lookup("bootstrap-server") != nil {
-		for _, warning := range variables.Misspelled(p.environ) {
+		for _, warning := range append(variables.Misspelled(p.environ), variables.ForBrokers(c.CommandPath(), p.environ)...) {
 			fmt.Fprintln(p.err, "warning: "+warning)
 		}
 	}

@@ -91,3 +91,17 @@ func TestMisspelledVariablesOfCommands(t *testing.T) {
 		t.Errorf("got %q, want %q", &errs, want)
 	}
 }
+
+func TestServicesWarnOfBrokerVariables(t *testing.T) {
+	environ := []string{"WEIR_CONSOLE_READ_ONLY=true", "WEIR_REST_LISTENERS=a:1", "WEIR_SCHEMA_REGISTRY_LISTENERS=a:1",
+		"WEIR_REST_PORT=tcp://a:1", "WEIR_SCHEMA_REGISTRY_URL=http://127.0.0.1:1"}
+	for command, name := range map[string]string{
+		"console": "WEIR_CONSOLE_READ_ONLY", "rest": "WEIR_REST_LISTENERS", "registry": "WEIR_SCHEMA_REGISTRY_LISTENERS",
+	} {
+		var out, errs bytes.Buffer
+		run([]string{command, "--command-config", t.TempDir() + "/absent"}, process{out: &out, err: &errs, environ: environ})
+		if got := errs.String(); strings.Count(got, "warning:") != 1 || !strings.Contains(got, name+" has no effect on weir "+command) {
+			t.Errorf("%s: got %q", command, got)
+		}
+	}
+}

@@ -45,3 +45,23 @@ func Misspelled(environ []string) (warnings []string) {
 	}
 	return warnings
 }
+
+// services has, for each command that runs a service alone, the prefix of the variables that configure this
+// service in a broker, and what the command reads instead.
+var services = map[string]struct{ prefix, instead string }{
+	"weir console":  {"WEIR_CONSOLE_", "its flags, such as --read-only and --config"},
+	"weir registry": {"WEIR_SCHEMA_REGISTRY_", "the prefix SCHEMA_REGISTRY_"},
+	"weir rest":     {"WEIR_REST_", "the prefix KAFKA_REST_"},
+}
+
+// ForBrokers returns a warning for each variable that would configure a command's service only in a broker.
+func ForBrokers(command string, environ []string) (warnings []string) {
+	s, isService := services[command]
+	for _, variable := range environ {
+		name, _, _ := strings.Cut(variable, "=")
+		if isService && strings.HasPrefix(name, s.prefix) && !IsOther(variable) && name != Registry && name != RegistryUser {
+			warnings = append(warnings, "variable "+name+" has no effect on "+command+": use "+s.instead)
+		}
+	}
+	return warnings
+}
