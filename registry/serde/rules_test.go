@@ -17,7 +17,7 @@ func TestRules(t *testing.T) {
 		proto = `syntax = "proto3"; import "card.proto"; message P { string note = 1; repeated Card cards = 2; }`
 		card  = `syntax = "proto3"; message Card { string card_no = 1 [json_name = "no", (confluent.field_meta).tags = "PII"]; }`
 		plain = `{"properties":{"fields":{"additionalProperties":{"properties":{"a.b":{"confluent:tags":["PII"]}}}}},
-			"$defs":{"secret":{"type":"string","confluent:tags":["DEFINED"]}}}`
+			"additionalProperties":{"$ref":"#/$defs/secret"},"$defs":{"secret":{"confluent:tags":["DEFINED"]}}}`
 
 		pii      = `"ruleSet":{"domainRules":[{"name":"r","type":"ENCRYPT","mode":"WRITEREAD","tags":["PII"]}]}`
 		withCard = `{"note":"a","card":{"string":"4111"}}`
@@ -75,6 +75,26 @@ func TestRules(t *testing.T) {
 		}
 		if !strings.Contains(got, c.want) || c.want == "" && got != "" {
 			t.Errorf("%s with %s: got %q, want %q", c.value, c.contract, got, c.want)
+		}
+	}
+}
+
+func TestTagsFollowReferences(t *testing.T) {
+	const secret = `{"$anchor":"a","type":"string","confluent:tags":["PII"]}`
+	imports := []schema.Import{{Name: "other.json", Text: `{"$defs":{"theirs":` + secret + `}}`}}
+	for _, c := range []struct {
+		ref           string
+		isSpouse, all bool
+	}{
+		{"#/properties/ssn", true, false}, {"#/$defs/secret", true, false}, {"#/$defs/either/oneOf/1", true, false},
+		{"other.json#/$defs/theirs", true, false}, {"#/$defs/either/oneOf/0", false, false}, {"#", false, false},
+		{"#/$defs/loop", false, false}, {"#a", true, true},
+	} {
+		text := `{"properties":{"id":{},"ssn":` + secret + `,"spouse":{"$ref":"` + c.ref + `"}},
+			"$defs":{"secret":` + secret + `,"either":{"oneOf":[{},` + secret + `]},"loop":{"$ref":"#/$defs/loop"}}}`
+		f := findTagged(schema.JSONSchema, text, imports, nil, []string{"PII"})
+		if !f.has("ssn") || f.has("spouse") != c.isSpouse || f.has("id") != c.all {
+			t.Errorf("%s: got the fields %q", c.ref, f)
 		}
 	}
 }

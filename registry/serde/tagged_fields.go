@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"path"
 	"slices"
+	"strconv"
 	"strings"
 
 	"google.golang.org/protobuf/reflect/protoreflect"
@@ -78,13 +79,14 @@ func findTagged(kind schema.Type, text string, imports []schema.Import, metadata
 			add(pattern, own...)
 		}
 	}
+	w := jsonTags{kind: kind, visit: add, followed: map[[2]string]bool{}}
 	for i, file := range append(slices.Clip(imports), schema.Import{Text: text}) {
 		if kind != schema.Protobuf {
 			var root any
 			if json.Unmarshal([]byte(file.Text), &root) != nil {
 				return allFields
 			}
-			eachJSONTag(kind, root, "*", add)
+			w.roots = append(w.roots, root)
 			continue
 		}
 		parsed, err := protobuf.Format{}.Parse(file.Text, imports[:i])
@@ -97,22 +99,34 @@ func findTagged(kind schema.Type, text string, imports []schema.Import, metadata
 			}
 		}
 	}
+	if w.walk(w.roots, "*"); w.isUnresolved {
+		w.walk(w.roots, "*") // with all definitions
+	}
 	if kind == schema.Protobuf && len(f) > 0 {
 		return withJSONNames(f, text, imports)
 	}
 	return f
 }
 
-// eachJSONTag visits the tags in a part of an Avro schema or a JSON Schema, which describes field.
-// Serializers ignore the tags of a whole record.
-func eachJSONTag(kind schema.Type, part any, field string, visit func(field string, tags ...string)) {
+// jsonTags finds the tags in the files of an Avro schema or a JSON Schema.
+type jsonTags struct {
+	kind         schema.Type
+	roots        []any
+	visit        func(field string, tags ...string)
+	followed     map[[2]string]bool // by reference and field
+	isUnresolved bool               // a reference is no JSON Pointer, so any field can have any definition
+}
+
+// walk visits the tags in a part of a schema, which describes field. Serializers ignore the tags of a
+// whole record.
+func (w *jsonTags) walk(part any, field string) {
 	items, _ := part.([]any)
 	for _, item := range items {
-		eachJSONTag(kind, item, field, visit)
+		w.walk(item, field)
 	}
 	members, _ := part.(map[string]any)
 	isRecord := members["fields"] != nil || field == "*" && members["properties"] != nil
-	if name, ok := members["name"].(string); ok && kind == schema.Avro {
+	if name, ok := members["name"].(string); ok && w.kind == schema.Avro {
 		field = name
 	}
 	for keyword, value := range members {
@@ -121,20 +135,50 @@ func eachJSONTag(kind schema.Type, part any, field string, visit func(field stri
 			tags, _ := value.([]any)
 			for _, tag := range tags {
 				name, _ := tag.(string)
-				visit(field, name)
+				w.visit(field, name)
 			}
 		case keyword == "properties":
 			for name, property := range properties {
-				eachJSONTag(kind, property, name, visit)
+				w.walk(property, name)
 			}
+		case keyword == "$ref" || keyword == "$dynamicRef" || keyword == "$recursiveRef":
+			ref, _ := value.(string)
+			w.follow(ref, field)
 		case keyword == "definitions" || keyword == "$defs":
 			for _, definition := range properties {
-				eachJSONTag(kind, definition, "*", visit) // any field can refer to it
+				if w.isUnresolved {
+					w.walk(definition, "*")
+				}
 			}
 		default:
-			eachJSONTag(kind, value, field, visit)
+			w.walk(value, field)
 		}
 	}
+}
+
+// follow walks the target of a reference. It tries the pointer in every file, which can only match too much.
+func (w *jsonTags) follow(ref, field string) {
+	if w.followed[[2]string{ref, field}] {
+		return
+	}
+	w.followed[[2]string{ref, field}] = true
+	_, pointer, _ := strings.Cut(ref, "#")
+	isFound := false
+	for _, part := range w.roots {
+		for _, name := range strings.Split(pointer, "/")[1:] {
+			items, _ := part.([]any)
+			members, _ := part.(map[string]any)
+			part = members[name]
+			if i, err := strconv.Atoi(name); err == nil && i >= 0 && i < len(items) {
+				part = items[i]
+			}
+		}
+		if part != nil && (ref == "#" || strings.HasPrefix(pointer, "/")) {
+			isFound = true
+			w.walk(part, field)
+		}
+	}
+	w.isUnresolved = w.isUnresolved || !isFound
 }
 
 // withJSONNames adds the names that Protobuf's JSON mapping has for fields.
