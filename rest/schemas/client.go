@@ -7,7 +7,6 @@ import (
 	"log/slog"
 	"net/http"
 	"net/url"
-	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -22,8 +21,10 @@ import (
 const (
 	requestTime = 10 * time.Second
 	maxResponse = 16 << 20
-	maxCached   = 32 << 20    // bytes of the text of all cached schemas
-	latestAge   = time.Second // how long the latest version of a subject is cached
+	maxCached   = 32 << 20         // bytes of the text of all cached schemas
+	latestAge   = time.Second      // how long the latest version of a subject is cached
+	rulesAge    = 10 * time.Second // how long a schema's text can miss a new rule
+	refreshTime = time.Second      // how long a write waits to learn of new rules
 )
 
 // Error is an error that the registry has returned.
@@ -62,10 +63,7 @@ func (c *Client) As(transport http.RoundTripper) *Client {
 func (c *Client) load(
 	key string, age time.Duration, find func() (*Schema, error),
 ) (*Schema, error) {
-	key = c.scope + key
-	if c.origin != nil {
-		key = strconv.FormatUint(c.origin(), 36) + " " + key
-	}
+	key = c.cacheKey(key)
 	if s, ok := c.cache.Get(key); ok {
 		return s, nil
 	}
@@ -79,6 +77,13 @@ func (c *Client) load(
 		c.cache.Store(key, s, size)
 	}
 	return s, nil
+}
+
+func (c *Client) cacheKey(key string) string {
+	if c.origin == nil {
+		return c.scope + key
+	}
+	return strconv.FormatUint(c.origin(), 36) + " " + c.scope + key
 }
 
 // Get is GetByID for an id that is a number.
@@ -137,8 +142,7 @@ func (c *Client) Find(ctx context.Context, subject string, s *Schema) (*Schema, 
 	})
 	// The lookup is by text, so it can find a version from before the rules of s were added.
 	if err == nil && located.ID != s.ID && s.source.RuleSet != nil {
-		located = new(*located)
-		located.rules, located.warn = slices.Concat(s.rules, located.rules), s.warn
+		located = located.withRulesOf(s)
 	}
 	return located, err
 }
@@ -147,13 +151,48 @@ func (c *Client) Find(ctx context.Context, subject string, s *Schema) (*Schema, 
 // becomes the newest version.
 func (c *Client) Register(ctx context.Context, subject string, s *Schema) (*Schema, error) {
 	found, err := c.Find(ctx, subject, s)
-	if !remote.IsNotFound(err) {
-		return found, err
+	if remote.IsNotFound(err) {
+		if _, err := c.remote.Register(ctx, subject, s.source); err != nil {
+			return nil, err
+		}
+		found, err = c.Find(ctx, subject, s)
 	}
-	if _, err := c.remote.Register(ctx, subject, s.source); err != nil {
+	if err != nil {
 		return nil, err
 	}
-	return c.Find(ctx, subject, s)
+	key := subjectKey(subject) + "/rules/" + strconv.Itoa(int(found.ID))
+	return c.load(key, rulesAge, func() (*Schema, error) {
+		// While the registry is down, writes continue with the rules that are known.
+		lastKey, limit := c.cacheKey(key+"/last"), requestTime
+		last, isKnown := c.cache.Get(lastKey)
+		if isKnown {
+			limit = refreshTime
+		}
+		within, cancel := context.WithTimeout(ctx, limit)
+		defer cancel()
+		current, err := c.inheritRules(within, found)
+		if err == nil {
+			c.cache.Store(lastKey, current, len(lastKey)+len(current.source.Text))
+		} else if isKnown {
+			return last, nil
+		}
+		return current, err
+	})
+}
+
+// inheritRules adds the rules of the subject's latest version, which a new text would inherit. A text
+// selects no version, and the lookup finds the oldest, which can be from before the rules.
+func (c *Client) inheritRules(ctx context.Context, found *Schema) (*Schema, error) {
+	latest, err := c.GetLatest(ctx, found.Subject)
+	if err != nil || latest.Version <= found.Version || latest.source.RuleSet == nil {
+		return found, err
+	}
+	heir := &Schema{ID: found.ID, Type: found.Type, source: found.source}
+	heir.source.RuleSet, heir.source.Metadata = latest.source.RuleSet, latest.source.Metadata
+	if err := c.compile(ctx, heir); err != nil {
+		return nil, err
+	}
+	return found.withRulesOf(heir), nil
 }
 
 // locate returns the schema of a version of a subject.

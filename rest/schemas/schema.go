@@ -2,6 +2,7 @@ package schemas
 
 import (
 	"fmt"
+	"slices"
 
 	"weir/registry/remote"
 	"weir/registry/schema"
@@ -19,6 +20,13 @@ type Schema struct {
 	codec  *serde.Codec
 	rules  []func() *serde.Rules // that Encode checks
 	warn   func()                // logs once which rules are ignored
+}
+
+// withRulesOf returns a copy of s that also checks the rules of another schema with its text.
+func (s *Schema) withRulesOf(other *Schema) *Schema {
+	both := *s
+	both.rules, both.warn = slices.Concat(other.rules, s.rules), other.warn
+	return &both
 }
 
 // Encode converts JSON to the data of a record. The error says what is wrong with the JSON.
