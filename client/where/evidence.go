@@ -107,7 +107,8 @@ func (f *Filter) IsProven() bool {
 // code != "n/a" on numbers, because a filter must be able to exclude text that has not occurred yet.
 func (f *Filter) CheckTypes() error {
 	for c := range f.conditions {
-		if text := c.mistake(); text != "" && !(c.value.isString && c.isEquality() && c.misfit.Load().kind == aNumber) {
+		excludesText := c.value.isString && c.isEquality() && c.value.kind != aNumberText
+		if text := c.mistake(); text != "" && !(excludesText && c.misfit.Load().kind == aNumber) {
 			return invalid("%s", text)
 		}
 	}

@@ -55,7 +55,7 @@ func TestMistakenValues(t *testing.T) {
 		"seen > yesterday": "", "amount > 1,000": "", "amount != $50": "123", "amount < ten": "123", "total != 1,000": "123",
 		"total > 5s": "", "paid != yes": "123", "paid != 'yes'": "123", "paid = 1": "", "flag != no": "123", "status > 5": "",
 		"status != “PAID”": "123", "status ~ “PAID”": "", "status != true": "123", "wait > 5m": "23",
-		"status = LOST and paid != Ture": "",
+		"status = LOST and paid != Ture": "", "total != '1,000'": "123",
 	} {
 		f, got := scanOrders(t, text)
 		err := f.CheckTypes()
