@@ -57,11 +57,17 @@ func (r *Reader) SampleKeys(ctx context.Context) *partitioner.Sample {
 	return sample
 }
 
-// SampleKeys is Reader.SampleKeys for a server that has only a Kafka client. It skips large batches.
+// SampleKeys is Reader.SampleKeys for a server that has only a Kafka client. It connects like that client,
+// with its own client id, and skips large batches.
 func SampleKeys(ctx context.Context, kafka *kgo.Client, topic string) *partitioner.Sample {
 	ctx, cancel := context.WithTimeout(ctx, SampleTime)
 	defer cancel()
-	c := &Client{caller: caller{Client: kafka, apiTimeout: SampleTime}}
+	own, err := kgo.NewClient(append(slices.Clone(kafka.Opts()), kgo.ClientID(partitioner.SampleClientID))...)
+	if err != nil {
+		return partitioner.NewSample(0)
+	}
+	defer own.Close()
+	c := &Client{caller: caller{Client: own, apiTimeout: SampleTime}}
 	topics, _ := c.TopicMetadata(ctx, topic) // without partitions, the sample is empty
 	r := c.NewReader(topics[topic], ReadUncommitted)
 	r.Decompressor = smallBatches{}

@@ -7,6 +7,8 @@ import (
 	"sync/atomic"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"weir/internal/partitioner"
 )
 
 // Limits of a Set.
@@ -159,7 +161,8 @@ func (s *State) Count(r *Request) {
 
 // see records a request, and reports whether it matches and is not skipped.
 func (f *Fault) see(r *Request) bool {
-	if !f.hasKey(r.Body.Key()) || r.ClientID == registryClientID && f.spec.ClientID == "" {
+	isOwn := r.ClientID == registryClientID || r.ClientID == partitioner.SampleClientID
+	if !f.hasKey(r.Body.Key()) || isOwn && f.spec.ClientID == "" {
 		return false
 	}
 	if !f.matches(r) {

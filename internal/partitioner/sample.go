@@ -17,6 +17,9 @@ const (
 	SampledPartitions = 32  // of each leader
 )
 
+// SampleClientID is the client id of the REST proxy's samples, which must not fire a test's faults.
+const SampleClientID = "weir-key-sample"
+
 // maxKeys limits the memory of a sample.
 const maxKeys = 1 << 16
 

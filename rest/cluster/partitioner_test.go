@@ -94,7 +94,9 @@ func (l lines) Write(line []byte) (int, error) { l <- string(line); return len(l
 func TestLogsAnotherPartitioner(t *testing.T) {
 	defer func(before time.Duration) { client.SampleTime = before }(client.SampleTime)
 	client.SampleTime = time.Minute // the machine may be busy
-	p, err := NewProducer([]kgo.Opt{kgo.SeedBrokers(brokertest.Start(t, brokertest.Set("num.partitions", "6")).Addr())})
+	b := brokertest.Start(t, brokertest.Set("num.partitions", "6"))
+	reads := brokertest.Control(t, b).Inject(brokertest.Fault{Keys: []string{"Fetch", "ListOffsets"}, Count: true})
+	p, err := NewProducer([]kgo.Opt{kgo.SeedBrokers(b.Addr())})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -117,5 +119,8 @@ func TestLogsAnotherPartitioner(t *testing.T) {
 		}
 	case <-ctx.Done():
 		t.Error("the log has no warning")
+	}
+	if hits := reads.Hits(); hits > 0 {
+		t.Errorf("the sample has fired a test's fault %d times", hits)
 	}
 }
