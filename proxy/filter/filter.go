@@ -104,6 +104,7 @@ type Exchange struct {
 	Received time.Time
 	Took     time.Duration // the time until the response was written; set for After
 	Bytes    int           // the size of the request frame
+	TooLarge bool          // the request is a Produce that the proxy lacks the memory to decode
 	Answered int           // the size of the response frame; set for After
 	Code     protocol.Code // the error code of a refusal; set for After
 	// DeniedTopic is a topic for which a filter has set an authorization error, for the audit trail.
@@ -179,8 +180,9 @@ func (x *Exchange) Set(v any) {
 // without decoding it.
 func (x *Exchange) SkipResponse() { x.skipped |= 1 << x.running }
 
-// DemandRequest makes the proxy decode the request for a Hook with OnDemand. Only Before hooks may call it.
-func (x *Exchange) DemandRequest() { x.isDemanded = true }
+// DemandRequest makes the proxy decode the request for a Hook with OnDemand, unless it is TooLarge. Only
+// Before hooks may call it.
+func (x *Exchange) DemandRequest() { x.isDemanded = !x.TooLarge }
 
 // Get returns the value stored by Set, or nil.
 func (x *Exchange) Get() any {

@@ -154,6 +154,12 @@ func TestProduceNamesTopicWithoutRecords(t *testing.T) {
 	if produce(); !strings.Contains(b.String(), `"topics":["orders"],"more_topics":true`) {
 		t.Error(b.String())
 	}
+	for _, isTooLarge := range []bool{false, true} { // decoding would then close the connection
+		*x = filter.Exchange{PeekProduce: peek, TooLarge: isTooLarge}
+		if chain.Begin(x); x.Before() != nil || x.Changes() == isTooLarge {
+			t.Errorf("too large: %v, but decoded: %v", isTooLarge, x.Changes())
+		}
+	}
 	f.lines = io.Discard
 	// Topics add none to those of json.Marshal.
 	if n := testing.AllocsPerRun(100, produce); n > 4 && !testenv.RaceEnabled {
