@@ -48,6 +48,7 @@ func pair(t *testing.T) (kafka, ours *compat.Broker) {
 	t.Helper()
 	brokers.Do(func() {
 		brokers.kafka = compat.SharedKafka(t, peerVersion, append(slices.Clone(settings), briefJVM)...)
+		skipProducerID0(t, brokers.kafka.Addr, "")
 		brokers.ours = compat.Shared(t, settings...)
 	})
 	if brokers.kafka == nil || brokers.ours == nil {

@@ -21,6 +21,7 @@ var oldPeerSettings = []string{"log.message.timestamp.after.max.ms=3600000"}
 // of TestRequests for these versions, and those of oldOnlyScripts.
 func TestOldRequests(t *testing.T) {
 	kafka := compat.SharedKafka(t, oldPeerVersion, slices.Concat(oldPeerSettings, settings, []string{briefJVM})...)
+	skipProducerID0(t, kafka.Addr, "")
 	ours := compat.Shared(t, settings...)
 	run := strconv.FormatInt(time.Now().UnixMilli(), 36)
 	start := time.Now().Add(-time.Hour).Truncate(time.Second).UnixMilli()

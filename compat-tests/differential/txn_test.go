@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"slices"
 	"strings"
+	"testing"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -53,6 +54,16 @@ func (s *session) initOf(name string) *kmsg.InitProducerIDRequest {
 	q := kmsg.NewPtrInitProducerIDRequest()
 	q.TransactionalID, q.TransactionTimeoutMillis = ptr(s.topic(name)), 60_000
 	return q
+}
+
+// skipProducerID0 uses up Kafka's first producer id. A batch cannot express it, and Weir never assigns it.
+func skipProducerID0(t *testing.T, addr, user string) {
+	t.Helper()
+	s := &session{t: t, name: "Kafka", addr: addr, user: user}
+	defer s.close()
+	s.until(func() bool {
+		return s.quiet(1, kmsg.NewPtrInitProducerIDRequest()).(*kmsg.InitProducerIDResponse).ErrorCode == 0
+	})
 }
 
 // begun returns a new producer with a transactional id.

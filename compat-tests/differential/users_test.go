@@ -167,6 +167,7 @@ func startSecured(t *testing.T, name, version string) *secured {
 	}
 	root.coordinate(root.topic("g"))
 	root.txnReady("t")
+	skipProducerID0(t, b.SASL, superUser)
 	return b
 }
 
