@@ -60,7 +60,7 @@ func pipe(t *testing.T) (r, w *os.File) {
 // end waits until the process has ended, for the reason in its log.
 func (p *ephemeralProcess) end(t *testing.T, reason string) {
 	t.Helper()
-	if err := p.Wait(); err != nil || strings.Count(p.log.String(), "stopping") != 1 || !strings.Contains(p.log.String(), reason) {
+	if err := p.Wait(); err != nil || strings.Count(p.log.String(), "msg=stopping ") != 1 || !strings.Contains(p.log.String(), reason) {
 		t.Errorf("%v, want the end because of %s:\n%s", err, reason, p.log)
 	}
 }
