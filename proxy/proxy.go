@@ -133,8 +133,12 @@ func (p *Proxy) logLimits() {
 	if l.Files > 0 {
 		args = append(args, "open_files", l.Files, "connections", min(c.clients.Size(), c.memory.Size()/(2*socketBytes)))
 	}
-	held := min(p.requestMemory.frames.Largest()/p.requestMemory.copies, p.cfg.MaxRequestBytes)
-	p.cfg.Logger.Info("resource limits", append(args, "decoded_request_bytes", held)...)
+	p.cfg.Logger.Info("resource limits", append(args, "decoded_request_bytes", min(p.largestDecoded(), p.cfg.MaxRequestBytes))...)
+}
+
+// largestDecoded returns the size of the largest request frame that the memory for decoding can hold.
+func (p *Proxy) largestDecoded() int {
+	return p.requestMemory.frames.Largest() / p.requestMemory.copies
 }
 
 // logNotes logs the certificates that cannot be used.

@@ -201,7 +201,7 @@ func (c *conn) newExchange(
 	}
 	if h.Key == int16(kmsg.Produce) {
 		c.produceSize, x.PeekProduce = size, c.peekProduce
-		x.TooLarge = 4+size > c.proxy.requestMemory.frames.Largest()/c.proxy.requestMemory.copies
+		x.TooLarge = 4+size > c.proxy.largestDecoded()
 	}
 	chain.Begin(x)
 	return x

@@ -251,7 +251,7 @@ func TestRetentionLogsWhatItDeletes(t *testing.T) {
 		b.cfg.Log = slog.New(slog.NewTextHandler(&log, nil))
 		b.open()
 		b.ok(partition.ID{Topic: b.topic("old", one, 0)}, 3)
-		time.Sleep(time.Hour)
+		time.Sleep(time.Hour) // virtual time: several retention checks, of which only the first deletes
 		b.close()
 		const want = "from=0 to=3 retention_ms=1000"
 		if strings.Count(log.String(), `"retention deleted records" partition=old-0`) != 1 || !strings.Contains(log.String(), want) {

@@ -75,7 +75,7 @@ func (d *decoder) checkFilter(l *chainLink) {
 	case filter.Warner:
 		warnings = f.Warnings()
 	}
-	for _, text := range warnings { // those of mask are about the paths that it protects
+	for _, text := range warnings { // mask's warnings are about the paths that it protects
 		d.addUnmatched(l.name == "mask", l.line, "filter %s: %s", l.name, text)
 	}
 	for _, text := range hints {

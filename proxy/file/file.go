@@ -41,7 +41,7 @@ type File struct {
 	isEmpty  bool      // source is a client's properties file without configs
 	warnings []Problem // see addWarning
 	hints    []Problem // what works in another way than its author may expect
-	// cautions are those of addCaution and of properties files, as the check prints them.
+	// cautions come from addCaution and from properties files, as the check prints them.
 	cautions   []string
 	topicRules map[string][]topicRule // by the name of the cluster
 	shadows    []upstream             // the clusters that shadow filters write to
