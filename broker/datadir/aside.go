@@ -10,7 +10,6 @@ import (
 	"strings"
 	"time"
 
-	"weir/broker/replica"
 	"weir/config"
 	"weir/wal/vfs"
 )
@@ -30,15 +29,6 @@ const (
 type asidePlan struct {
 	To   string // gets the current files; "" when it has them
 	From string // has the files that take their place; "" for none
-}
-
-// isOfCluster reports whether an entry of a data directory belongs to its cluster. The others, such as a user's
-// certificates and the records of kafka-storage, stay.
-func isOfCluster(e fs.DirEntry) bool {
-	name := e.Name()
-	return replica.IsLog(name) || e.IsDir() && (strings.HasSuffix(name, "-stray") || strings.HasSuffix(name, "-cut")) ||
-		slices.Contains([]string{metadataName, ownerName, markName, runningName, CleanStopName, resetName,
-			"wal-checkpoint", "scrub-checkpoint"}, name)
 }
 
 // Aside is the data that a node has set aside.
