@@ -9,6 +9,9 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"weir/broker/api"
 	"weir/broker/branch"
 	"weir/broker/partition"
 	"weir/broker/remotelog"
@@ -18,13 +21,13 @@ import (
 	"weir/internal/remedy"
 )
 
-// branched is the part of a broker that shows the topics of another cluster, the source. It knows
-// which topics of this cluster have their older records there.
+// branched is the source of a broker that shows the topics of a source cluster. It knows which topics of
+// this cluster have their remote logs there.
 type branched struct {
-	*branch.Branch
-	point  *branch.Point
-	source string // the addresses of the source
-	close  func() // ends the connections to the source
+	stateSource
+	*branch.Branch // nil until load
+	point          *branch.Point
+	from           *branchSource
 
 	// image is at least as new as the one of the replica manager.
 	image atomic.Pointer[controller.Image]
@@ -32,17 +35,34 @@ type branched struct {
 	resetting atomic.Bool
 }
 
-// openBranch opens the branch whose topics this broker shows, if there is one. At the first start
-// it reads them from the source, and saves what it has read. Later starts need no source.
-func (st *storage) openBranch(ctx context.Context) error {
+// isBranch reports whether the configs ask for a branch, or the directory may contain one.
+func (st *storage) isBranch() bool {
+	if len(st.settings.List("branch")) > 0 {
+		return true
+	}
+	_, err := branch.LoadPoint(st.dirs.MetadataDir())
+	return !errors.Is(err, fs.ErrNotExist)
+}
+
+func (x *branched) open(s *startup) error {
+	if err := x.load(s.unlimited, s.storage); err != nil {
+		return err
+	}
+	s.restartTimeout()
+	if err := s.planTopics("branch: a branch can have only one broker, but the configuration lists other nodes"); err != nil {
+		return err
+	}
+	return x.stateSource.open(s)
+}
+
+// load reads the topics from the source cluster at the first start, and saves them. Later starts do not need it.
+func (x *branched) load(ctx context.Context, st *storage) error {
 	dir := st.dirs.MetadataDir()
 	point, err := branch.LoadPoint(dir)
 	isNew := errors.Is(err, fs.ErrNotExist)
 	switch {
 	case err != nil && !isNew:
 		return fmt.Errorf("branch data: %w", err)
-	case isNew && len(st.settings.List("branch")) == 0:
-		return nil
 	case st.settings.String(config.Follow) != "":
 		// The topics of the branch would look as if they followed, and miss all new records.
 		return remedy.With(fmt.Errorf("%s=%s: %s contains a branch, which cannot follow a cluster: set log.dirs to an "+
@@ -69,7 +89,7 @@ func (st *storage) openBranch(ctx context.Context) error {
 		s.client.Close()
 		return err
 	}
-	x := &branched{point: point, source: s.name, close: s.client.Close}
+	x.point, x.from = point, s
 	x.image.Store(controller.NewImage())
 	x.Branch, err = branch.Open(branch.Config{
 		Dir:        dir,
@@ -85,26 +105,24 @@ func (st *storage) openBranch(ctx context.Context) error {
 		s.client.Close()
 		return fmt.Errorf("branch data in %s: %w", dir, err)
 	}
-	st.branched = x
 	return nil
 }
 
-// end stops all reads from the source.
-func (x *branched) end() error {
-	if x == nil {
+func (x *branched) close() error {
+	if x.Branch == nil {
 		return nil
 	}
-	err := x.Close()
-	x.close()
-	return err
+	defer x.from.client.Close()
+	return x.Close()
 }
 
-// olderPart returns the older part of a partition, or nil if all its records are in its log. A
-// topic that was deleted and created again has no older part.
-func (x *branched) olderPart(topic string, id partition.ID) remotelog.Part {
-	if x == nil {
-		return nil
-	}
+func (*branched) traits() sourceTraits {
+	return sourceTraits{whyNoAside: "it is a branch",
+		whyAlone: "this broker is a branch of another cluster, and a branch can have only one broker"}
+}
+
+// remoteLog returns nil for a topic that was deleted and created again.
+func (x *branched) remoteLog(topic string, id partition.ID) remotelog.Part {
 	img := x.image.Load()
 	if t := img.Topic(topic); t == nil || t.ID != id.Topic || !isBranched(img, topic) {
 		return nil
@@ -117,8 +135,6 @@ func isBranched(img *controller.Image, topic string) bool {
 	return img.Config(controller.TopicConfig, topic)[config.BranchSource] != ""
 }
 
-// apply handles a new metadata image. It is a raft.Subscriber, and gets each image before the
-// replica manager does.
 func (x *branched) apply(old, img *controller.Image, d *controller.Delta) {
 	x.image.Store(img)
 	if x.resetting.Load() {
@@ -137,20 +153,18 @@ func (x *branched) forget(topic string) {
 	_ = x.Forget(topic)
 }
 
-// begin tells the branch which topics this cluster has. The topics exist, and no client has been
-// served yet.
-func (x *branched) begin(img *controller.Image, log *slog.Logger) {
-	if x != nil {
-		x.forgetMissing(img)
-		log.Info(x.describe())
-	}
+func (x *branched) complete(_ context.Context, cl *cluster) error {
+	x.forgetMissing(cl.raft.Image())
+	cl.log.Info(x.describe())
+	return nil
 }
 
-// olderRecords counts the older records of a topic: all that clients can read, and those that are
-// on this broker. The settings of the topic have the source.
-func (x *branched) olderRecords(topic string) (source string, all, here int64) {
-	p := x.ProgressOf(topic)
-	return "", p.Records, p.Here
+// counter returns no name, because the topic's configs have it.
+func (x *branched) counter(func() *controller.Image) recordCounter {
+	return func(topic string) (name string, all, here int64) {
+		p := x.ProgressOf(topic)
+		return "", p.Records, p.Here
+	}
 }
 
 // forgetMissing removes the topics that this cluster does not have. They were left out when the
@@ -166,7 +180,7 @@ func (x *branched) forgetMissing(img *controller.Image) {
 // request returns the request that creates the topics of the branch. Their leader epochs are above
 // those of the source, so that consumers notice that other brokers have the partitions now.
 func (x *branched) request() *controller.BranchRequest {
-	q := &controller.BranchRequest{Source: x.source}
+	q := &controller.BranchRequest{Source: x.from.name}
 	for i := range x.point.Topics {
 		from := &x.point.Topics[i]
 		t := controller.BranchedTopic{
@@ -182,8 +196,8 @@ func (x *branched) request() *controller.BranchRequest {
 	return q
 }
 
-// offsets returns the offsets of all groups at the branch point.
-func (x *branched) offsets(img *controller.Image) map[string][]group.RestoredOffset {
+func (x *branched) restoreOffsets(ctx context.Context, to *api.Server) error {
+	img := to.Image()
 	groups := make(map[string][]group.RestoredOffset, len(x.point.Groups))
 	for i := range x.point.Groups {
 		g := &x.point.Groups[i]
@@ -202,15 +216,10 @@ func (x *branched) offsets(img *controller.Image) map[string][]group.RestoredOff
 			})
 		}
 	}
-	return groups
+	return to.RestoreOffsets(ctx, groups)
 }
 
-// unchangedBelow returns the offset and the leader epoch below which a partition has the same records
-// after a reset.
 func (x *branched) unchangedBelow(topic string, index int32) (offset int64, epoch int32) {
-	if x == nil {
-		return 0, 0
-	}
 	for i := range x.point.Topics {
 		if t := &x.point.Topics[i]; t.Name == topic && int(index) < len(t.Partitions) {
 			return t.Partitions[index].End, t.Partitions[index].Epoch + 1
@@ -219,16 +228,15 @@ func (x *branched) unchangedBelow(topic string, index int32) (offset int64, epoc
 	return 0, 0
 }
 
-// beginReset restores what was deleted in the branch, before a reset creates all topics again. The
-// caller calls end after that.
-func (x *branched) beginReset() (end func(), err error) {
+// beginReset also restores what was deleted in the branch.
+func (x *branched) beginReset() (requests []kmsg.Request, end func(), err error) {
 	x.resetting.Store(true)
 	end = func() { x.resetting.Store(false) }
 	if err := x.Reset(); err != nil {
 		end()
-		return nil, fmt.Errorf("branch data: %w", err)
+		return nil, nil, fmt.Errorf("branch data: %w", err)
 	}
-	return end, nil
+	return []kmsg.Request{x.request()}, end, nil
 }
 
 // logLeftOut reports what this cluster does not accept of the source.
@@ -248,7 +256,7 @@ func (x *branched) describe() string {
 	for i := range x.point.Topics {
 		partitions += len(x.point.Topics[i].Partitions)
 	}
-	return fmt.Sprintf("this broker is a branch of %s as of %s, with %s, %s and %s", x.source,
+	return fmt.Sprintf("this broker is a branch of %s as of %s, with %s, %s and %s", x.from.name,
 		momentOf(x.point), plural(len(x.point.Topics), "topic"), plural(partitions, "partition"),
 		plural(len(x.point.Groups), "consumer group"))
 }

@@ -49,15 +49,15 @@ type cluster struct {
 
 	deletedEarlier map[protocol.UUID]bool // topics in the log that recoverAlone has replaced
 
-	hasRaft      atomic.Bool // for goroutines that start earlier
-	hasQuorum    atomic.Bool // likewise
-	startedEmpty bool
-	attends      bool // see attendMeeting
-	kafkaReports brokerReports
-	othersOnce   sync.Once                // see startClusterParts
-	outdated     atomic.Bool              // see setOutdated
-	setAside     atomic.Pointer[[]string] // see reportLostData
-	abortStart   context.CancelCauseFunc  // ends a start that is in progress
+	hasRaft       atomic.Bool // for goroutines that start earlier
+	hasQuorum     atomic.Bool // likewise
+	startedEmpty  bool
+	isInZooKeeper bool // see registerInZooKeeper
+	kafkaReports  brokerReports
+	othersOnce    sync.Once                // see startClusterParts
+	outdated      atomic.Bool              // see setOutdated
+	setAside      atomic.Pointer[[]string] // see reportLostData
+	abortStart    context.CancelCauseFunc  // ends a start that is in progress
 }
 
 // clusterHooks are what the cluster part needs from the serving part.
@@ -132,8 +132,8 @@ func (cl *cluster) limitRegistration(ctx context.Context) (context.Context, cont
 	if cl.settings.HasRole("broker") {
 		ms := cl.settings.Int64("initial.broker.registration.timeout.ms")
 		limit := time.Duration(ms) * time.Millisecond
-		if cl.meet() != nil {
-			limit += cl.meeting.MaxWait()
+		if cl.discoversInZooKeeper() {
+			limit += cl.zooKeeper.MaxWait()
 		}
 		ctx, end = context.WithTimeoutCause(ctx, limit,
 			fmt.Errorf("could not join a cluster within %v (initial.broker.registration.timeout.ms)", limit))
@@ -152,9 +152,9 @@ func (cl *cluster) endRun(err error) {
 	cl.fail(err)
 }
 
-// findCluster decides whether this node founds a cluster or belongs to one.
-func (cl *cluster) findCluster(ctx context.Context) (*bootstrap.Founding, error) {
-	f, err := bootstrap.Find(ctx, bootstrap.Config{
+// discover decides whether this node bootstraps a cluster or belongs to one.
+func (cl *cluster) discover(ctx context.Context) (*bootstrap.Founding, error) {
+	c := bootstrap.Config{
 		Settings:    cl.settings,
 		Endpoints:   cl.endpoints,
 		ClusterID:   cl.clusterID,
@@ -162,13 +162,21 @@ func (cl *cluster) findCluster(ctx context.Context) (*bootstrap.Founding, error)
 		HasMetadata: cl.storage.dirs.HasMetadata(),
 		LostDisk:    cl.storage.dirs.LostDisk(),
 		Calls:       cl.calls,
-		Meet:        cl.meet(),
 		Join:        cl.joinAfterDeparture(),
-		AwaitVoters: cl.awaitVoters,
 		NewID:       cl.cfg.newUUID,
 		Log:         cl.log,
 		Now:         cl.cfg.Now,
-	})
+	}
+	find := bootstrap.Find
+	if cl.storage.awaitsKafkaTakeover() { // Kafka's data has its own agreement among the voters
+		find = cl.discoverWithKafka
+	} else {
+		c.AwaitVoters = cl.lineage.AwaitVoters
+	}
+	if cl.discoversInZooKeeper() {
+		c.Meet = cl.zooKeeper.Meet
+	}
+	f, err := find(ctx, c)
 	if err != nil {
 		return nil, err
 	}
@@ -233,7 +241,7 @@ func (cl *cluster) catchUp(enough func(img *controller.Image) bool) bool {
 
 // close leaves the cluster, and fails the requests to the controller that are in progress.
 func (cl *cluster) close() (err error) {
-	cl.meeting.Close()
+	cl.zooKeeper.Close()
 	cl.isr.Close()
 	if cl.controller != nil {
 		cl.controller.Close()

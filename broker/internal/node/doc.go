@@ -8,7 +8,7 @@
 // Only a part's methods set its fields. All parts share a run, whose identity they fill in during the
 // start. Calls against this order go through storageHooks and clusterHooks, except that the cluster
 // authenticates with the logins of serving. Node itself does what spans the parts: start, stop, reset,
-// recovery, health and metrics.
+// recovery, health and metrics. So does the source of the node's first state (source.go).
 //
-// Start reading at Start in node.go.
+// Start reading at Start in start.go.
 package node

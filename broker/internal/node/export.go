@@ -45,7 +45,7 @@ type Exported struct {
 
 // Export implements broker.Config.Export. It opens only the storage.
 func (c Config) Export(ctx context.Context, to Export) (_ *Exported, err error) {
-	st := &storage{run: newRun(c)}
+	st := newStorage(newRun(c))
 	defer func() { err = errors.Join(err, st.closeStored()) }()
 	img, err := st.openStored(ctx, (*kafkadata.Data).Open, true)
 	if err != nil {
@@ -270,7 +270,7 @@ func (x *exporter) copyPartition(ctx context.Context, job exportJob, buf *[]byte
 		return err
 	}
 	st := x.storage
-	if start > 0 && st.tiered == nil && tier.IsTiered(x.image, job.topic) && st.kafka.Part(job.id) == nil {
+	if start > 0 && !st.isTiered() && tier.IsTiered(x.image, job.topic) && st.kafka.Part(job.id) == nil {
 		return fmt.Errorf("the records before offset %d may be in tiered storage, which is not configured: pass "+
 			"the broker's configuration with --config, or disable remote.storage.enable for the topic", start)
 	}

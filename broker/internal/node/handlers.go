@@ -157,11 +157,6 @@ func (sv *serving) newAPI() *api.Server {
 		MayLackMetadata: func() bool { return sv.cluster.quorum.MayLackMetadata() },
 	}
 	connectSchemaRegistry(s, sv.settings, &sv.cfg, sv.log)
-	if sv.storage.branched != nil {
-		s.OlderRecords = sv.storage.branched.olderRecords
-	}
-	if sv.storage.kafka != nil {
-		s.OlderRecords = sv.cluster.countKafkaRecords
-	}
+	s.OlderRecords = sv.storage.source.counter(s.Image)
 	return s
 }

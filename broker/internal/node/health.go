@@ -153,7 +153,7 @@ func (n *Node) nodeReport() status.NodeReport {
 		return r
 	}
 	r.Health, r.Unreachable = n.storage.health(), n.cluster.unreachable()
-	r.Split = n.meeting.Split(len(n.cluster.raft.Image().Brokers()))
+	r.Split = n.zooKeeper.Split(len(n.cluster.raft.Image().Brokers()))
 	if paths := n.cluster.setAside.Load(); paths != nil {
 		r.SetAside = *paths
 	}

@@ -44,7 +44,7 @@ func (cl *cluster) askPeers(ctx context.Context, servers []raft.Server) []raft.P
 	addresses := cl.seeds()
 	for _, s := range servers {
 		// A copy of a single broker is harmless unless it shares a bucket with its original.
-		if s.ID != cl.nodeID || cl.storage.tiered != nil && s.Address != cl.calls.Address() {
+		if s.ID != cl.nodeID || cl.storage.isTiered() && s.Address != cl.calls.Address() {
 			addresses = append(addresses, s.Address)
 		}
 	}
@@ -64,9 +64,6 @@ func (cl *cluster) abortWithMetadata(start context.Context) {
 // explain returns the error of a failed start, with the cause that the metadata knows.
 func (cl *cluster) explain(err error) error {
 	if cl.raft == nil {
-		if cl.storage.dirs.LostDisk() && cl.prober == nil && remedy.Of(err) == nil { // findCluster has failed
-			return cl.explainLostMetadata(err)
-		}
 		return err
 	}
 	if cause := cl.raft.Err(); cause != nil {
@@ -79,8 +76,11 @@ func (cl *cluster) explain(err error) error {
 	return err
 }
 
-// explainLostMetadata is for a node that has only its logs, and has found no cluster that admits it.
+// explainLostMetadata extends the error of a failed discovery if the node has only its logs.
 func (cl *cluster) explainLostMetadata(err error) error {
+	if !cl.storage.dirs.LostDisk() || remedy.Of(err) != nil {
+		return err
+	}
 	return remedy.With(fmt.Errorf("%w. This node has logs of cluster %s, but %s contains no metadata: mount its disk, start the nodes "+
 		`that have the metadata, run "weir cluster recover" with all nodes (docs/backup.md), or empty this node's directories, `+
 		"which deletes its records", err, cl.clusterID, cl.storage.dirs.MetadataDir()),

@@ -18,7 +18,7 @@ type KafkaFiles struct {
 
 // RemoveKafkaData implements broker.Config.RemoveKafkaData. It opens only the storage.
 func (c Config) RemoveKafkaData(confirm func(KafkaFiles) bool) (err error) {
-	st := &storage{run: newRun(c)}
+	st := newStorage(newRun(c))
 	defer func() { err = errors.Join(err, st.closeStored()) }()
 	img, err := st.openStored(context.Background(), (*kafkadata.Data).Load, false)
 	if err != nil {

@@ -6,11 +6,10 @@ import (
 	"fmt"
 	"io/fs"
 
-	"weir/broker/bootstrap"
-	"weir/broker/datadir"
 	"weir/broker/kafkadata"
 	"weir/broker/logging"
 	"weir/broker/partition"
+	"weir/broker/remotelog"
 	"weir/broker/replica"
 	"weir/config"
 	"weir/controller"
@@ -86,87 +85,103 @@ func (st *storage) listOwnRecords(fn func(id partition.ID, start, end int64)) er
 	return nil
 }
 
-// openKafka prepares to continue the data of Kafka, if there is some. The data directories are
-// open.
-func (cl *cluster) openKafka(ctx context.Context, founding *bootstrap.Founding) error {
-	hasOthers := len(cl.seeds()) > 0 || cl.storage.kafka.HasOthers()
-	if founding.How != raft.Never && !cl.storage.dirs.HasMetadata() && hasOthers {
-		if err := cl.agreeOnKafka(ctx); err != nil {
-			return err
-		}
-	}
-	if cl.storage.kafka == nil {
+// awaitsKafkaTakeover reports whether the directories have Kafka's data, and no metadata of Weir yet.
+func (st *storage) awaitsKafkaTakeover() bool { return st.kafka != nil && !st.dirs.HasMetadata() }
+
+// askForKafkaData lets nodes that bootstrap together agree on Kafka's data. An empty one may get it from the others.
+func (s *startup) askForKafkaData() error {
+	s.hasOthers = len(s.seeds()) > 0 || s.storage.kafka.HasOthers()
+	if s.discovered.How == raft.Never || s.storage.dirs.HasMetadata() || !s.hasOthers {
 		return nil
 	}
-	for _, key := range []string{"fixtures", "branch", config.Follow} {
-		if cl.settings.String(key) != "" {
+	return s.cluster.agreeOnKafka(s.limited)
+}
+
+// kafkaData is the source of a node that has taken over Kafka's data.
+type kafkaData struct {
+	stateSource
+	data     *kafkadata.Data
+	restores bool // remote.restore.cluster asks for other topics
+}
+
+const startedOnKafka = "it has started on Apache Kafka's data"
+
+func (k *kafkaData) open(s *startup) (err error) {
+	others := []string{"fixtures", "branch", config.Follow}
+	if k.restores {
+		others = append(others, restoreConfig)
+	}
+	for _, key := range others {
+		if s.settings.String(key) != "" {
 			return remedy.With(fmt.Errorf("%s=%s: %s contains Apache Kafka data, which this broker takes over: set "+
-				"log.dirs to an empty directory", key, cl.settings.String(key), cl.settings.LogDirs()[0]),
+				"log.dirs to an empty directory", key, s.settings.String(key), s.settings.LogDirs()[0]),
 				remedy.FollowMessage, remedy.DropKafkaData)
 		}
 	}
 	switch {
-	case cl.storage.dirs.HasMetadata():
-	case !hasOthers:
-		if err := cl.storage.kafka.FoundAlone(); err != nil {
-			return err
-		}
+	case s.storage.dirs.HasMetadata():
+	case s.hasOthers:
+		err = k.data.JoinCluster(s.clusterID)
 	default:
-		if err := cl.storage.kafka.JoinCluster(cl.clusterID); err != nil {
-			return err
-		}
+		err = k.data.FoundAlone()
 	}
-	return cl.storage.kafka.Open()
+	if err == nil {
+		err = k.data.Open()
+	}
+	if err != nil {
+		return err
+	}
+	s.restartTimeout()
+	// Also with metadata: an interrupted start can have left it without these records.
+	if s.firstRecords, err = k.data.Records(); err != nil || s.firstRecords != nil {
+		return err
+	}
+	return k.stateSource.open(s)
 }
 
-// foundingRecords returns the first records of a new cluster: those of Kafka, or those that
-// kafka-storage has written. They are nil if there are neither.
-func foundingRecords(
-	founding *bootstrap.Founding, dirs *datadir.Dirs, kafka *kafkadata.Data,
-) ([]controller.Record, error) {
-	// An interrupted start can have left metadata without these records.
-	records, err := kafka.Records()
-	if err != nil || records != nil || founding.How == raft.Never || dirs.HasMetadata() {
-		return records, err
-	}
-	return readFormatRecords(dirs)
-}
-
-// completeKafka takes over the groups and transactions of Kafka, before any client is served.
-func (cl *cluster) completeKafka(ctx context.Context) error {
-	if cl.storage.kafka == nil {
-		return nil
-	}
+// complete takes over Kafka's groups and transactions.
+func (k *kafkaData) complete(ctx context.Context, cl *cluster) error {
 	img := cl.raft.Image()
 	// If another node is the active controller, its last decisions may not be here yet.
-	for !cl.storage.kafka.Leads(img) {
+	for !k.data.Leads(img) {
 		if err := cl.raft.WaitImage(ctx, img.Offset+1); err != nil {
 			return fmt.Errorf("the partitions of Kafka's coordinators have no leader: %w", err)
 		}
 		img = cl.raft.Image()
 	}
-	if err := cl.storage.kafka.Complete(ctx, img, cl.storage.replicas); err != nil {
+	if err := k.data.Complete(ctx, img, cl.storage.replicas); err != nil {
 		return err
 	}
-	if err := cl.storage.kafka.ForgetMoved(img); err != nil {
+	if err := k.data.ForgetMoved(img); err != nil {
 		return err
 	}
-	if text := cl.storage.kafka.Describe(); text != "" {
+	if text := k.data.Describe(); text != "" {
 		cl.log.Info(text)
 	}
-	cl.tasks.start(func() { cl.storage.kafka.LoadLogs(cl.ctx, cl.storage.replicas) })
+	cl.tasks.start(func() { k.data.LoadLogs(cl.ctx, cl.storage.replicas) })
 	return nil
 }
 
-// countKafkaRecords counts the records of a topic that were in Kafka's files, and those that this
-// broker has copied.
-func (cl *cluster) countKafkaRecords(topic string) (source string, all, here int64) {
-	t := cl.raft.Image().Topic(topic)
-	if t == nil {
-		return "", 0, 0
+func (k *kafkaData) close() error { return k.data.Close() }
+
+func (*kafkaData) traits() sourceTraits {
+	return sourceTraits{isKafka: true, whyNoAside: startedOnKafka,
+		whyNoResets: "this broker has taken over Apache Kafka's data and is not a test broker"}
+}
+
+func (k *kafkaData) apply(old, img *controller.Image, d *controller.Delta) { k.data.Apply(old, img, d) }
+
+func (k *kafkaData) remoteLog(_ string, id partition.ID) remotelog.Part { return k.data.Part(id) }
+
+func (k *kafkaData) counter(image func() *controller.Image) recordCounter {
+	return func(topic string) (name string, all, here int64) {
+		t := image().Topic(topic)
+		if t == nil {
+			return "", 0, 0
+		}
+		if all, here = k.data.CountRecords(t.ID); all > 0 {
+			name = protocol.KafkaFilesSource
+		}
+		return name, all, here
 	}
-	if all, here = cl.storage.kafka.CountRecords(t.ID); all > 0 {
-		source = protocol.KafkaFilesSource
-	}
-	return source, all, here
 }

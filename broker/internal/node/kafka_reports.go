@@ -38,20 +38,17 @@ func (x *brokerReports) listReports() []*kafkadata.Report {
 // been started again.
 const reportPause = 2 * time.Second
 
-// findClusterWithKafka is findCluster for a node that may be about to continue Kafka's data.
-func (cl *cluster) findClusterWithKafka(ctx context.Context) (*bootstrap.Founding, error) {
-	if cl.storage.kafka == nil || cl.storage.dirs.HasMetadata() {
-		return cl.findCluster(ctx)
-	}
+// discoverWithKafka is bootstrap.Find for a node that is about to take over Kafka's data.
+func (cl *cluster) discoverWithKafka(ctx context.Context, c bootstrap.Config) (*bootstrap.Founding, error) {
 	if cl.storage.kafka.HasOthers() {
 		cl.log.Info("looking for the other nodes", "hint", allNodesHint)
 	}
 	defer cl.reportKafkaData(ctx)()
-	founding, err := cl.findCluster(ctx)
+	discovered, err := bootstrap.Find(ctx, c)
 	if err != nil && cl.storage.kafka.HasOthers() {
 		err = fmt.Errorf("%w; %s", err, allNodesHint)
 	}
-	return founding, err
+	return discovered, err
 }
 
 // reportKafkaData tells the controllers what this broker has of Kafka's data, until stop is called.
@@ -69,7 +66,7 @@ func (cl *cluster) reportKafkaData(ctx context.Context) (stop func()) {
 			for ctx.Err() == nil {
 				pause := reportPause
 				if cl.calls.Call(ctx, address, rpc.KafkaData, q, &kafkadata.Report{}) != nil {
-					pause = agreementPause // findCluster says why the controller does not answer
+					pause = agreementPause // bootstrap.Find says why the controller does not answer
 				}
 				select {
 				case <-time.After(pause):

@@ -1,7 +1,6 @@
 package node
 
 import (
-	"context"
 	"fmt"
 	"slices"
 	"time"
@@ -80,7 +79,7 @@ func (cl *cluster) openLineage() {
 	state := lineage.Empty
 	if cl.storage.dirs.HasMetadata() {
 		state = lineage.Starting
-	} else if cl.storage.kafka != nil || cl.storage.dirs.CheckMetadata() != nil {
+	} else if cl.storage.awaitsKafkaTakeover() || cl.storage.dirs.CheckMetadata() != nil {
 		state = lineage.Unknown
 	}
 	cl.lineage = lineage.New(lineage.Config{Settings: cl.cfg.Settings, Calls: cl.calls, State: state,
@@ -95,20 +94,10 @@ func (cl *cluster) openLineage() {
 func (cl *cluster) attachLineage() {
 	q := lineage.Quorum{Node: cl.raft, ID: cl.nodeID, Seeds: cl.watcher.Seeds, IsAbsent: cl.quorum.IsAbsent, End: cl.endRun,
 		HasMarks: slices.ContainsFunc(cl.marks.Get(), func(m controller.Mark) bool { return m.Offset > 0 })}
-	if cl.storage.kafka != nil || cl.storage.dirs.IsBesideKafka() {
-		q.Obstacle = "it has started on Apache Kafka's data"
-	} else if cl.storage.branched != nil {
-		q.Obstacle = "it is a branch"
+	if q.Obstacle = cl.storage.source.traits().whyNoAside; cl.storage.dirs.IsBesideKafka() {
+		q.Obstacle = startedOnKafka
 	}
 	cl.lineage.Attach(q)
-}
-
-// awaitVoters implements bootstrap.Config.AwaitVoters. Kafka's data has its own agreement among the voters.
-func (cl *cluster) awaitVoters(ctx context.Context, others []string) error {
-	if cl.storage.kafka != nil {
-		return nil
-	}
-	return cl.lineage.AwaitVoters(ctx, others)
 }
 
 // joinAfterDeparture returns the addresses of the cluster for which the previous run has left its own.

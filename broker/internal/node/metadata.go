@@ -31,7 +31,7 @@ import (
 
 // startMetadata starts this node's part of the metadata quorum, and waits until it has the metadata
 // of the cluster. It also creates the parts that depend on the metadata.
-func (cl *cluster) startMetadata(ctx context.Context, founding *bootstrap.Founding, hooks clusterHooks) error {
+func (cl *cluster) startMetadata(ctx context.Context, discovered *bootstrap.Founding, first []controller.Record, hooks clusterHooks) error {
 	cl.hooks = hooks
 	cl.watcher = liveness.New(cl.ctx, liveness.Config{
 		Settings:      cl.settings,
@@ -47,12 +47,12 @@ func (cl *cluster) startMetadata(ctx context.Context, founding *bootstrap.Foundi
 		MembershipLog: cl.loggers.Logger(logging.Membership),
 	})
 	cl.useStoredListeners()
-	node, err := cl.startNode(founding)
+	node, err := cl.startNode(discovered, first)
 	if _, wentBack := errors.AsType[*controller.RollbackError](err); wentBack {
 		if recovered, failure := cl.recoverAlone(ctx); failure != nil {
 			return fmt.Errorf("%w; the automatic recovery failed: %w", err, failure)
 		} else if recovered {
-			node, err = cl.startNode(founding)
+			node, err = cl.startNode(discovered, first)
 		}
 	}
 	if err != nil {
@@ -70,16 +70,9 @@ func (cl *cluster) startMetadata(ctx context.Context, founding *bootstrap.Foundi
 	cl.connectMetadata()
 	cl.logins.SetListenerKinds(cl.watcher.ListenerAt)
 	cl.raft.Subscribe(cl.probeNewBrokers)
-	if cl.storage.branched != nil { // before the replica manager, which asks it for older parts
-		cl.raft.Subscribe(cl.storage.branched.apply)
-	}
-	if cl.storage.kafka != nil {
-		cl.raft.Subscribe(cl.storage.kafka.Apply)
-	}
-	if cl.storage.tiered != nil {
-		cl.raft.Subscribe(cl.storage.tiered.Apply)
-	}
-	if founding.How != raft.Alone || node.Rejoining() || len(node.Servers()) > 1 {
+	cl.raft.Subscribe(cl.storage.source.apply)
+	cl.raft.Subscribe(cl.storage.tiered.Apply)
+	if discovered.How != raft.Alone || node.Rejoining() || len(node.Servers()) > 1 {
 		cl.startClusterParts()
 	}
 	if err := cl.waitForMetadata(ctx); err != nil {
@@ -107,19 +100,15 @@ func (cl *cluster) startMetadata(ctx context.Context, founding *bootstrap.Foundi
 }
 
 // startNode starts this node's part of the metadata quorum.
-func (cl *cluster) startNode(founding *bootstrap.Founding) (*raft.Node, error) {
+func (cl *cluster) startNode(discovered *bootstrap.Founding, first []controller.Record) (*raft.Node, error) {
 	dir := cl.storage.dirs.MetadataDir()
-	formatted, err := foundingRecords(founding, cl.storage.dirs, cl.storage.kafka)
-	if err != nil {
-		return nil, err
-	}
 	if !cl.storage.dirs.HasMetadata() {
 		if err := cl.recovery.SaveFS(cl.cfg.MetadataFS, cl.storage.dirs.MetadataPath()); err != nil {
 			return nil, err
 		}
 	}
 	settings := controller.ConfigOf(cl.settings)
-	settings.ContinuesKafka = cl.storage.kafka != nil
+	settings.ContinuesKafka = cl.storage.source.traits().isKafka
 	node, err := raft.Start(raft.Config{
 		ScrubInterval: cl.settings.Duration("log.scrub.interval.ms"),
 
@@ -128,10 +117,10 @@ func (cl *cluster) startNode(founding *bootstrap.Founding) (*raft.Node, error) {
 		ClusterID: cl.clusterID,
 		Settings:  settings,
 		Streams:   cl.calls.Raft,
-		Found:     founding.How,
-		Formatted: formatted,
-		Voters:    founding.Voters,
-		Since:     founding.Since,
+		Found:     discovered.How,
+		Formatted: first,
+		Voters:    discovered.Voters,
+		Since:     discovered.Since,
 		NewID:     cl.cfg.newUUID().String(),
 		Unsynced:  !cl.settings.Bool("fsync.enable"),
 		Disk:      cl.storage.disks.Of(dir),
@@ -203,9 +192,7 @@ func (cl *cluster) waitForMetadata(ctx context.Context) error {
 	}
 	cl.reportLostData()
 	warnMinISR(cl.log, cl.settings, img)
-	if cl.storage.tiered == nil && cl.settings.HasRole("broker") {
-		reportTieredTopics(cl.log, img)
-	}
+	cl.storage.reportTieredTopics(img)
 	return cl.storage.noteFolder()
 }
 
@@ -240,12 +227,7 @@ func (cl *cluster) connectMetadata() {
 			unfinished, err := cl.storage.dirs.ResetUnfinished()
 			return unfinished || err != nil
 		},
-		Single: func() string {
-			if cl.storage.branched == nil {
-				return ""
-			}
-			return "this broker is a branch of another cluster, and a branch can have only one broker"
-		},
+		Single: func() string { return cl.storage.source.traits().whyAlone },
 		Sick: func() bool {
 			return slices.ContainsFunc(cl.storage.health().Dirs, func(d nodehealth.Dir) bool {
 				return d.Path == cl.storage.dirs.MetadataDir() || d.Path == cl.storage.dirs.MetadataPath()

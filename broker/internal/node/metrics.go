@@ -53,9 +53,9 @@ func (n *Node) WriteMetrics(ctx context.Context, w io.Writer) error {
 	n.serving.server.Measure(&s)
 	n.serving.logins.Measure(&s)
 	n.storage.replicas.Measure(&s)
-	if n.storage.tiered != nil {
+	if store, isTiered := n.storage.bucket(); isTiered {
 		tiered, _ := metrics.Collect(&s, "tiered storage", func() (part metrics.Snapshot) {
-			n.storage.tiered.Measure(&part)
+			store.Measure(&part)
 			return part
 		})
 		s.Tasks, s.Tiered, s.Remote = tiered.Tasks, tiered.Tiered, tiered.Remote

@@ -29,39 +29,10 @@ type Node struct {
 // newNode returns a node that has started nothing yet.
 func newNode(cfg Config) *Node {
 	n := &Node{run: newRun(cfg), closed: make(chan struct{})}
-	n.storage = &storage{run: n.run}
+	n.storage = newStorage(n.run)
 	n.cluster = newCluster(n.storage)
 	n.serving = &serving{run: n.run, storage: n.storage, cluster: n.cluster}
 	return n
-}
-
-// Start starts a node and returns when it serves clients. ctx only limits the start.
-func Start(ctx context.Context, cfg Config) (_ *Node, err error) {
-	n := newNode(cfg)
-	defer func() {
-		if err != nil {
-			n.fail(err)
-			_ = n.stop() // the start's error says more
-		}
-	}()
-	if err := n.initial.readFixtures(n.settings, n.cfg.Now(), n.log); err != nil {
-		return nil, err
-	}
-	if err := n.openPorts(ctx); err != nil {
-		return nil, err
-	}
-	if err := n.storage.dirs.CheckRollback(); err != nil {
-		return nil, err
-	}
-	n.cfg.Peers.addAddress(n.settings.String("node.id"), n.cluster.calls.Address())
-	if err := n.startInCluster(ctx); err != nil {
-		return nil, n.cluster.lineage.Explain(ctx, n.cluster.explain(err))
-	}
-	if n.storage.tiered != nil {
-		n.storage.tiered.Start()
-	}
-	n.serving.server.LogLimits()
-	return n, nil
 }
 
 // openPorts reads to which node the directories belong, and starts to accept connections.
@@ -75,85 +46,8 @@ func (n *Node) openPorts(ctx context.Context) error {
 	if err := n.cluster.openCalls(n.serving.logins); err != nil {
 		return err
 	}
-	n.cluster.openMeeting()
+	n.cluster.openZooKeeper()
 	n.serving.acceptConnections()
-	return nil
-}
-
-// startInCluster opens the data of a broker that accepts connections, finds or founds its cluster,
-// and lets the broker serve clients.
-func (n *Node) startInCluster(unlimited context.Context) error {
-	ctx, cancel := n.cluster.limitRegistration(unlimited)
-	defer func() { cancel() }()
-	founding, err := n.cluster.findClusterWithKafka(ctx)
-	if err != nil {
-		return err
-	}
-	n.cluster.attendMeeting()
-	if err := n.storage.openReplicas(n.cluster.storageHooks(n.serving.server.CloseConnections)); err != nil {
-		return err
-	}
-	n.storage.beginBucketCheck()
-	if err := n.cluster.openKafka(ctx, founding); err != nil {
-		return err
-	}
-	if err := n.storage.openBranch(unlimited); err != nil {
-		return err
-	}
-	if err := n.storage.planRestore(); err != nil {
-		return err
-	}
-	// Reading another cluster may have taken most of the time.
-	if n.storage.branched != nil || n.storage.restored != nil || n.storage.kafka != nil {
-		cancel()
-		ctx, cancel = n.cluster.limitRegistration(unlimited)
-	}
-	if err := n.planInitialState(founding); err != nil {
-		return err
-	}
-	if err := n.cluster.startMetadata(ctx, founding, clusterHooks{
-		addresses:   boundAddresses(n.serving.listeners, n.cluster.calls.Listener()),
-		setOutdated: n.serving.server.SetOutdated,
-		report:      n.nodeReport,
-		findings:    n.serving.exchangeFacts,
-		outcomes:    n.serving.findOutcomes,
-	}); err != nil {
-		return err
-	}
-	isBroker := n.settings.HasRole("broker")
-	if isBroker {
-		if err := n.storage.awaitBucketCheck(ctx); err != nil {
-			return err
-		}
-		if err := n.cluster.registration.Start(ctx); err != nil {
-			return err
-		}
-		n.cluster.reportOtherFolders(ctx)
-	}
-	n.cluster.keepMarks()
-	unfinished, err := n.completeMetadata(ctx)
-	if err != nil {
-		return err
-	}
-	if err := n.cluster.completeKafka(ctx); err != nil {
-		return err
-	}
-	n.storage.saveRestored(n.cluster.raft.Image())
-	n.storage.branched.begin(n.cluster.raft.Image(), n.log)
-	n.serving.startCoordinators(isBroker)
-	if unfinished {
-		if err := n.completeGroups(ctx); err != nil {
-			return err
-		}
-	}
-	n.cluster.quorum.AwaitVote(ctx)
-	if err := n.cluster.confirmMeeting(ctx); err != nil {
-		return err
-	}
-	if err := n.Fault(); err != nil { // such as a rollback that the bucket has proved meanwhile
-		return err
-	}
-	n.serving.serveClients(isBroker)
 	return nil
 }
 

@@ -38,10 +38,10 @@ func (cl *cluster) readRemains(ctx context.Context, image bool) (r quorum.Remain
 		r.Dirs = append(r.Dirs, d.ID)
 	}
 	r.Logs, r.Unreadable = cl.storage.replicas.Inventory()
-	if cl.storage.tiered != nil {
+	if store, isTiered := cl.storage.bucket(); isTiered {
 		ctx, cancel := context.WithTimeout(ctx, bucketWait)
 		defer cancel()
-		if r.BucketMarks, err = cl.storage.tiered.Marks(ctx); err != nil {
+		if r.BucketMarks, err = store.Marks(ctx); err != nil {
 			cl.log.Warn("cannot read tiered storage", "error", err.Error())
 			r.Unreadable = append(r.Unreadable, "tiered storage")
 		}
@@ -89,7 +89,7 @@ func (cl *cluster) obey(o recovery.Order) error {
 // recoverAlone recovers a starting broker whose logs are newer than its metadata, if that needs no decision: it was
 // the only node at both times, and shares no bucket with a possible original.
 func (cl *cluster) recoverAlone(ctx context.Context) (recovered bool, err error) {
-	if cl.storage.tiered != nil || !cl.storage.dirs.WereAlone() {
+	if cl.storage.isTiered() || !cl.storage.dirs.WereAlone() {
 		return false, nil
 	}
 	request, err := cl.recoveryRequest(ctx, recovery.Options{Restore: true})
@@ -108,7 +108,7 @@ func (cl *cluster) recoverAlone(ctx context.Context) (recovered bool, err error)
 	cl.marks.Set(nil)
 	cl.deletedEarlier = request.Self.Deleted
 	cl.log.Warn("recovered metadata that is older than the logs: configs, users and ACLs have their older values, and "+
-		"the logs of newer topics are set aside (docs/backup.md)", "topics", plan.Unknown, "retention_set_to_unlimited", plan.Retained)
+		"the logs of newer topics are kept as stray logs (docs/backup.md)", "topics", plan.Unknown, "retention_set_to_unlimited", plan.Retained)
 	return true, nil
 }
 

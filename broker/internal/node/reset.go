@@ -6,12 +6,12 @@ import (
 	"fmt"
 	"log/slog"
 	"os"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/broker/api"
-	"weir/broker/bootstrap"
 	"weir/broker/coordinators"
 	"weir/broker/fixtures"
 	"weir/broker/partition"
@@ -19,7 +19,6 @@ import (
 	"weir/broker/stale"
 	"weir/config"
 	"weir/controller"
-	"weir/controller/raft"
 	"weir/coordinator/group"
 	"weir/protocol"
 )
@@ -72,8 +71,8 @@ func (n *Node) Reset(ctx context.Context, allMembers bool) error {
 	if err := n.requireAllNodes(all); err != nil {
 		return fmt.Errorf("reset: %w", err)
 	}
-	if n.storage.kafka != nil {
-		return errors.New("reset: this broker has taken over Apache Kafka's data and is not a test broker")
+	if why := n.storage.source.traits().whyNoResets; why != "" {
+		return errors.New("reset: " + why)
 	}
 	if err := n.storage.dirs.BeginReset(); err != nil {
 		return fmt.Errorf("reset: %w", err)
@@ -180,32 +179,6 @@ func (n *Node) requireAllNodes(all []*Node) error {
 	return nil
 }
 
-// planInitialState records that the first start has to load the fixtures, or to create the topics
-// of the branch, before there is any metadata. If the process is killed meanwhile, the next start
-// begins again.
-func (n *Node) planInitialState(founding *bootstrap.Founding) error {
-	if n.initial.dir != "" && n.storage.dirs.HasMetadata() {
-		n.log.Info("not loading the fixtures until a reset: the data directory is not empty", "fixtures", n.initial.dir)
-	}
-	if n.initial.dir == "" && n.storage.branched == nil && n.storage.restored == nil ||
-		n.storage.dirs.HasMetadata() {
-		return nil
-	}
-	if founding.How == raft.Alone {
-		return n.storage.dirs.BeginReset()
-	}
-	if n.storage.restored != nil {
-		return errors.New("remote.restore.cluster: the first broker must start alone; others can join it later")
-	}
-	if n.storage.branched != nil {
-		return errors.New("branch: a branch can have only one broker, but the configuration lists other nodes")
-	}
-	if n.cfg.Peers == nil { // otherwise the first broker has loaded them
-		n.log.Warn("not loading the fixtures: only a broker that bootstraps a new cluster alone loads them")
-	}
-	return nil
-}
-
 // completeMetadata completes the first start, or a reset that was interrupted. It creates all
 // topics with their records. If unfinished is true, completeGroups has to do the rest.
 func (n *Node) completeMetadata(ctx context.Context) (unfinished bool, err error) {
@@ -232,35 +205,26 @@ func (n *Node) completeMetadata(ctx context.Context) (unfinished bool, err error
 	return true, n.initial.appendRecords(ctx, n.cluster.raft.Image(), alone)
 }
 
-// completeGroups stores the offsets of the groups in a branch, which completes the first start or a
+// completeGroups stores the offsets of the source's groups, which completes the first start or a
 // reset. The coordinators must be running.
 func (n *Node) completeGroups(ctx context.Context) error {
-	if n.storage.branched != nil {
-		if err := n.serving.api.RestoreOffsets(ctx, n.storage.branched.offsets(n.cluster.raft.Image())); err != nil {
-			return err
-		}
+	if err := n.storage.source.restoreOffsets(ctx, n.serving.api); err != nil {
+		return err
 	}
 	return n.storage.dirs.EndReset()
 }
 
-// restoreMetadata removes all metadata, and creates the topics of the branch, and the topics, users
+// restoreMetadata removes all metadata, and creates the topics of the source, and the topics, users
 // and access control entries of the fixtures. It returns when all brokers have the new metadata. If
 // the coordinators are running, they remove their own state.
 func (n *Node) restoreMetadata(ctx context.Context, all []*Node, coordinators bool) error {
 	set := n.initial.fixtures
-	requests := set.Requests
-	if n.storage.branched != nil {
-		end, err := n.storage.branched.beginReset()
-		if err != nil {
-			return err
-		}
-		defer end()
-		requests = append(requests[:len(requests):len(requests)], n.storage.branched.request())
+	topics, end, err := n.storage.source.beginReset()
+	if err != nil {
+		return err
 	}
-	if n.storage.restored != nil {
-		requests = append(requests[:len(requests):len(requests)], n.storage.restored)
-	}
-	r, err := n.resetMetadata(ctx, all, &controller.ResetRequest{Then: requests, Coordinators: coordinators})
+	defer end()
+	r, err := n.resetMetadata(ctx, all, &controller.ResetRequest{Then: slices.Concat(set.Requests, topics), Coordinators: coordinators})
 	if err != nil {
 		return err
 	}

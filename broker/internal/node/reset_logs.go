@@ -69,7 +69,7 @@ func (n *Node) describeNewLogs(r *stale.Reset) *stale.Reset {
 	fixtures := n.initial.recordEnds(img)
 	for name, id := range clientPartitions(img) {
 		l := r.Logs[name]
-		l.Unchanged, l.OldEpoch = n.storage.branched.unchangedBelow(name.Topic, name.Index)
+		l.Unchanged, l.OldEpoch = n.storage.source.unchangedBelow(name.Topic, name.Index)
 		l.NewEnd = l.Unchanged + fixtures[id]
 		r.Logs[name] = l
 	}

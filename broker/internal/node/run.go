@@ -31,7 +31,7 @@ type run struct {
 	clusterID   string
 	incarnation protocol.UUID     // of this run
 	endpoints   []config.Listener // nil if the node does not listen
-	meeting     *meeting.Place    // nil without ZooKeeper
+	zooKeeper   *meeting.Place    // nil without ZooKeeper
 
 	tasks  tasks
 	ctx    context.Context // until stop
@@ -74,7 +74,7 @@ func (r *run) background(f func(context.Context)) {
 // seeds returns the addresses of other nodes in the settings and in ZooKeeper.
 func (r *run) seeds() []string {
 	return slices.Concat(bootstrap.SeedsOf(r.ctx, r.settings, r.endpoints).Others,
-		r.cfg.Peers.otherAddresses(r.settings.String("node.id")), r.meeting.Seeds())
+		r.cfg.Peers.otherAddresses(r.settings.String("node.id")), r.zooKeeper.Seeds())
 }
 
 // tasks are goroutines that run until the broker stops.

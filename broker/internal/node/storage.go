@@ -11,7 +11,6 @@ import (
 	"weir/broker/partition"
 	"weir/broker/remotelog"
 	"weir/broker/replica"
-	"weir/broker/tier"
 	"weir/broker/tier/folder"
 	"weir/controller"
 	"weir/internal/nodehealth"
@@ -26,14 +25,17 @@ type storage struct {
 	dirs       *datadir.Dirs
 	disks      nodehealth.Disks
 	replicas   *replica.Manager
-	tiered     *tier.Store
-	tierFolder *folder.Bucket            // has the objects of tiered, or nil
-	restored   *controller.BranchRequest // creates the topics of a lost cluster, or nil
-	branched   *branched                 // nil unless this broker is a branch
-	kafka      *kafkadata.Data           // nil unless this broker continues data of Kafka
+	tiered     tieredStorage   // never nil
+	tierFolder *folder.Bucket  // has the objects of tiered, or nil
+	kafka      *kafkadata.Data // what readDirs has found of Kafka's data, or nil
+	source     stateSource     // never nil
 
 	recovers       bool // logs without metadata are accepted
 	changesCluster bool // a recovery gives the directories a new cluster id
+}
+
+func newStorage(r *run) *storage {
+	return &storage{run: r, tiered: noTieredStorage{}, source: ownData{}}
 }
 
 // storageHooks are the calls from the storage to the other parts.
@@ -99,7 +101,7 @@ func (st *storage) openReplicas(hooks storageHooks) error {
 	c := hooks.replicas
 	c.NodeID, c.Static, c.FS, c.Now = st.nodeID, st.settings, st.cfg.FS, st.cfg.Now
 	c.Log = st.loggers.Logger(logging.Replicas)
-	c.Dirs, c.OpenStore, c.Older = st.watchDisks(c.HealthChanged), st.dirs.OpenStore, st.olderPart
+	c.Dirs, c.OpenStore, c.Older = st.watchDisks(c.HealthChanged), st.dirs.OpenStore, st.remoteLog
 	// A log directory can go offline while it is being opened, so its notification must wait for the result.
 	opened := make(chan struct{})
 	defer close(opened)
@@ -116,18 +118,13 @@ func (st *storage) openReplicas(hooks storageHooks) error {
 	if st.replicas, err = replica.Open(c); err != nil {
 		return err
 	}
-	if st.tiered != nil {
-		st.tiered.Connect(st.replicas)
-	}
+	st.tiered.Connect(st.replicas)
 	return st.dirs.CheckMetadata()
 }
 
-// olderPart returns the remote log of a partition, or nil.
-func (st *storage) olderPart(topic string, id partition.ID) remotelog.Part {
-	if part := st.kafka.Part(id); part != nil {
-		return part
-	}
-	if part := st.branched.olderPart(topic, id); part != nil || st.tiered == nil {
+// remoteLog returns the remote log of a partition, or nil.
+func (st *storage) remoteLog(topic string, id partition.ID) remotelog.Part {
+	if part := st.source.remoteLog(topic, id); part != nil {
 		return part
 	}
 	return st.tiered.Part(topic, id)
@@ -135,9 +132,7 @@ func (st *storage) olderPart(topic string, id partition.ID) remotelog.Part {
 
 // closeLogs returns nil if all logs are synced.
 func (st *storage) closeLogs() error {
-	if st.tiered != nil {
-		st.tiered.Close()
-	}
+	st.tiered.Close()
 	if st.replicas == nil {
 		return nil
 	}
@@ -153,7 +148,7 @@ func (st *storage) closeDirs() error {
 	for _, d := range st.disks {
 		d.Close()
 	}
-	errs = append(errs, st.branched.end(), st.kafka.Close())
+	errs = append(errs, st.source.close())
 	if st.dirs != nil {
 		errs = append(errs, st.dirs.Close())
 	}

@@ -43,6 +43,7 @@ func (st *storage) openStored(
 		return nil, fmt.Errorf("%w: stop the broker first", err)
 	}
 	if err == nil && st.kafka != nil {
+		st.source = &kafkaData{stateSource: st.source, data: st.kafka}
 		if err = st.kafka.CheckComplete(); err == nil {
 			err = openKafka(st.kafka)
 		}
@@ -54,16 +55,16 @@ func (st *storage) openStored(
 	if err != nil {
 		return nil, fmt.Errorf("metadata in %s: %w", dir, err)
 	}
-	if st.tiered != nil {
-		st.tiered.Apply(nil, img, nil)
-	}
+	st.tiered.Apply(nil, img, nil)
 	if _, err := branch.LoadPoint(dir); errors.Is(err, fs.ErrNotExist) {
 		return img, nil
 	}
-	if err := st.openBranch(ctx); err != nil {
+	x := &branched{stateSource: st.source}
+	if err := x.load(ctx, st); err != nil {
 		return nil, err
 	}
-	st.branched.image.Store(img)
+	x.image.Store(img)
+	st.source = x
 	return img, nil
 }
 

@@ -3,17 +3,46 @@ package node
 import (
 	"context"
 	"fmt"
-	"log/slog"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/broker/logging"
+	"weir/broker/partition"
+	"weir/broker/remotelog"
 	"weir/broker/tier"
 	"weir/broker/tier/folder"
 	"weir/broker/tier/s3"
 	"weir/controller"
 )
+
+// tieredStorage is a *tier.Store, or noTieredStorage.
+type tieredStorage interface {
+	Connect(r tier.Replicas)
+	Apply(old, img *controller.Image, d *controller.Delta)
+	Part(topic string, id partition.ID) remotelog.Part
+	Start()
+	Close()
+}
+
+type noTieredStorage struct{}
+
+func (noTieredStorage) Connect(tier.Replicas)                             {}
+func (noTieredStorage) Apply(_, _ *controller.Image, _ *controller.Delta) {}
+func (noTieredStorage) Part(string, partition.ID) remotelog.Part          { return nil }
+func (noTieredStorage) Start()                                            {}
+func (noTieredStorage) Close()                                            {}
+
+// bucket returns the store, for what differs with tiered storage.
+func (st *storage) bucket() (store *tier.Store, isTiered bool) {
+	store, isTiered = st.tiered.(*tier.Store)
+	return store, isTiered
+}
+
+func (st *storage) isTiered() bool {
+	_, isTiered := st.bucket()
+	return isTiered
+}
 
 // openTieredStorage opens the store of older records if the settings ask for it. It sends no
 // request: a store that is down does not keep a broker from starting.
@@ -62,10 +91,13 @@ func (st *storage) openTieredStorage(hooks storageHooks) error {
 
 // reportTieredTopics logs an error for each topic whose older records this broker cannot read,
 // because it was started without tiered storage.
-func reportTieredTopics(log *slog.Logger, img *controller.Image) {
+func (st *storage) reportTieredTopics(img *controller.Image) {
+	if st.isTiered() || !st.settings.HasRole("broker") {
+		return
+	}
 	for t := range img.Topics() {
 		if tier.IsTiered(img, t) {
-			log.Error("a topic uses tiered storage, but this broker does not, so consumers miss its remote "+
+			st.log.Error("a topic uses tiered storage, but this broker does not, so consumers miss its remote "+
 				"records: set remote.log.storage.system.enable=true and configure the object store", "topic", t.Name)
 		}
 	}
@@ -86,53 +118,20 @@ func (cl *cluster) newestMetadata(ctx context.Context) (*controller.Image, error
 }
 
 // beginBucketCheck begins to look for a rollback of the metadata in tiered storage, as soon as the cluster
-// id is known. It reports whether there is such a check.
-func (st *storage) beginBucketCheck() bool {
-	if st.tiered == nil || st.clusterID == "" || !st.settings.HasRole("broker") {
-		return false
+// id is known. It returns the store if there is such a check.
+func (st *storage) beginBucketCheck() (*tier.Store, bool) {
+	store, isTiered := st.bucket()
+	if !isTiered || st.clusterID == "" || !st.settings.HasRole("broker") {
+		return nil, false
 	}
-	st.tiered.BeginCheck(st.incarnation, st.fail)
-	return true
+	store.BeginCheck(st.incarnation, st.fail)
+	return store, true
 }
 
 // awaitBucketCheck returns an error if tiered storage was written with newer metadata.
 func (st *storage) awaitBucketCheck(ctx context.Context) error {
-	if !st.beginBucketCheck() {
-		return nil
+	if store, checks := st.beginBucketCheck(); checks {
+		return store.AwaitCheck(ctx)
 	}
-	return st.tiered.AwaitCheck(ctx)
-}
-
-// planRestore reads the topics of a lost cluster from the bucket, if the settings name one and this
-// is the first start. The other cluster may still live: nothing of it is changed.
-func (st *storage) planRestore() error {
-	const key = "remote.restore.cluster"
-	cluster := st.settings.String(key)
-	if cluster == "" {
-		return nil
-	}
-	unfinished, err := st.dirs.ResetUnfinished()
-	if err != nil || st.dirs.HasMetadata() && !unfinished {
-		return err
-	}
-	if st.tiered == nil {
-		return fmt.Errorf("%s=%s: set remote.log.storage.system.enable=true, and specify the bucket", key, cluster)
-	}
-	if st.restored, err = st.tiered.Restore(cluster); err != nil {
-		return fmt.Errorf("%s: %w", key, err)
-	}
-	st.log.Info("restoring the topics of another cluster from tiered storage", "cluster", cluster,
-		"topics", len(st.restored.Branched))
 	return nil
-}
-
-// saveRestored tells the bucket which topics this cluster shows of a lost one. That must happen
-// before clients can delete a topic. A store that only allows reads is enough to show the records.
-func (st *storage) saveRestored(img *controller.Image) {
-	if st.restored == nil {
-		return
-	}
-	if err := st.tiered.SaveRestored(img); err != nil {
-		st.log.Error("the manifests of the restored topics are not in tiered storage yet", "error", err)
-	}
 }

@@ -5,15 +5,14 @@ import (
 	"slices"
 	"time"
 
-	"weir/broker/bootstrap"
 	"weir/broker/internal/meeting"
 	"weir/controller"
 )
 
-// openMeeting prepares the use of ZooKeeper. The brokers of a broker.Cluster already know each other.
-func (cl *cluster) openMeeting() {
+// openZooKeeper prepares the use of ZooKeeper. The brokers of a broker.Cluster already know each other.
+func (cl *cluster) openZooKeeper() {
 	if cl.cfg.Peers == nil {
-		cl.meeting = meeting.New(meeting.Config{Settings: cl.settings, Endpoints: cl.endpoints, Address: cl.calls.Address(),
+		cl.zooKeeper = meeting.New(meeting.Config{Settings: cl.settings, Endpoints: cl.endpoints, Address: cl.calls.Address(),
 			Process: cl.incarnation.String(), LoginFile: cl.cfg.LoginFile, Dial: cl.cfg.Dial, Quorum: cl.quorumNodes, Log: cl.log})
 	}
 }
@@ -32,40 +31,37 @@ func (cl *cluster) currentAddress(id int32) (string, bool) {
 	if address, ok := cl.watcher.HeardAt(id); ok {
 		return address, true
 	}
-	return cl.meeting.AddressOf(id)
+	return cl.zooKeeper.AddressOf(id)
 }
 
-// meet returns the function with which an empty broker finds its cluster in ZooKeeper, or nil. Kafka's
+// discoversInZooKeeper reports whether this is an empty broker that finds its cluster in ZooKeeper. Kafka's
 // data counts as data.
-func (cl *cluster) meet() bootstrap.Meet {
-	if cl.meeting == nil || cl.storage.kafka != nil || cl.storage.dirs.HasMetadata() {
-		return nil
-	}
-	return cl.meeting.Meet
+func (cl *cluster) discoversInZooKeeper() bool {
+	return cl.zooKeeper != nil && !cl.storage.awaitsKafkaTakeover() && !cl.storage.dirs.HasMetadata()
 }
 
-// attendMeeting registers this node in the background, as soon as its cluster is certain. That cannot
+// registerInZooKeeper registers this node in the background, as soon as its cluster is certain. That cannot
 // wait for the metadata: if all nodes have new addresses, they need ZooKeeper to find a quorum.
-func (cl *cluster) attendMeeting() {
-	if cl.meeting != nil && !cl.attends && cl.clusterID != "" && !cl.meeting.IsClaiming() {
-		cl.startAttending()
+func (cl *cluster) registerInZooKeeper() {
+	if cl.zooKeeper != nil && cl.clusterID != "" && !cl.zooKeeper.IsClaiming() {
+		cl.stayRegistered()
 	}
 }
 
-// confirmMeeting is the last step before the node serves clients.
-func (cl *cluster) confirmMeeting(ctx context.Context) error {
-	if cl.meeting == nil {
+// confirmBootstrap returns an error if ZooKeeper has meanwhile let another broker bootstrap the cluster.
+func (cl *cluster) confirmBootstrap(ctx context.Context) error {
+	if cl.zooKeeper == nil {
 		return nil
 	}
-	if !cl.attends {
-		if cl.meeting.IsClaiming() {
-			if err := cl.meeting.Confirm(ctx, cl.clusterID, cl.nodeID); err != nil {
+	if !cl.isInZooKeeper {
+		if cl.zooKeeper.IsClaiming() {
+			if err := cl.zooKeeper.Confirm(ctx, cl.clusterID, cl.nodeID); err != nil {
 				return err
 			}
 		}
-		cl.startAttending()
+		cl.stayRegistered()
 	}
-	cl.awaitBrokers(ctx, cl.meeting.Companions())
+	cl.awaitBrokers(ctx, cl.zooKeeper.Companions())
 	return nil
 }
 
@@ -87,8 +83,8 @@ func (cl *cluster) awaitBrokers(ctx context.Context, processes []string) {
 	}
 }
 
-func (cl *cluster) startAttending() {
-	cl.attends = true
+func (cl *cluster) stayRegistered() {
+	cl.isInZooKeeper = true
 	cluster, node := cl.clusterID, cl.nodeID
-	cl.tasks.start(func() { cl.meeting.Attend(cl.ctx, cluster, node) })
+	cl.tasks.start(func() { cl.zooKeeper.Attend(cl.ctx, cluster, node) })
 }

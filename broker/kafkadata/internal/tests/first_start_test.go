@@ -224,3 +224,20 @@ func TestCompactionIsLoggedBeforeInterruption(t *testing.T) {
 	hasParts(t, fmt.Sprint(err), "cannot take over")
 	hasParts(t, log.String(), "topics=_schemas")
 }
+
+// The topics of another source would replace Kafka's.
+func TestSecondSourceIsRejected(t *testing.T) {
+	t.Parallel()
+	dir, _ := unpack(t, kafkadatatest.Kafka44Stopped)
+	for _, set := range []string{"fixtures=" + t.TempDir(), "branch=127.0.0.1:1", "remote.restore.cluster=7j125sPvQna8AXMseJjmdQ"} {
+		cfg, _ := configOf(t, dir, set)
+		b, err := broker.Start(t.Context(), cfg)
+		if err == nil {
+			t.Fatalf("the broker starts with %s; closing it: %v", set, b.Close())
+		}
+		hasParts(t, err.Error(), set, "contains Apache Kafka data")
+	}
+	if _, end := rangeOf(t, start(t, dir), "orders-2", 0); end != 420 {
+		t.Errorf("the partition ends at %d, want 420", end)
+	}
+}
