@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/client"
+	"weir/internal/direntry"
 	"weir/protocol"
 )
 
@@ -92,7 +93,7 @@ func metadataDirectory(p client.Properties) (protocol.UUID, error) {
 	if dir == "" {
 		return protocol.UUID{}, errors.New("Neither metadata.log.dir nor log.dirs were found. " + notController)
 	}
-	name := filepath.Join(dir, "meta.properties")
+	name := filepath.Join(dir, direntry.MetaProperties)
 	if _, err := os.Stat(name); errors.Is(err, os.ErrNotExist) {
 		return protocol.UUID{}, errors.New("Unable to read meta.properties from " + dir)
 	}

@@ -16,6 +16,7 @@ import (
 	"weir/client"
 	"weir/config"
 	"weir/container"
+	"weir/internal/direntry"
 	"weir/internal/syserr"
 	"weir/protocol"
 	"weir/tools/flags"
@@ -176,7 +177,7 @@ func (t *storageTool) info(dirs []string) error {
 			continue
 		}
 		found = append(found, dir)
-		name := filepath.Join(dir, "meta.properties")
+		name := filepath.Join(dir, direntry.MetaProperties)
 		if _, err := os.Stat(name); errors.Is(err, fs.ErrNotExist) {
 			bad = append(bad, dir+" is not formatted.")
 			continue

@@ -16,6 +16,7 @@ import (
 	"weir/config"
 	"weir/container"
 	"weir/controller"
+	"weir/internal/direntry"
 	"weir/protocol"
 )
 
@@ -223,7 +224,7 @@ func (t *storageTool) writeAll(
 func (t *storageTool) unformatted(s *config.Static) ([]string, error) {
 	var empty []string
 	for _, dir := range directories(s) {
-		name := filepath.Join(dir, "meta.properties")
+		name := filepath.Join(dir, direntry.MetaProperties)
 		if _, err := os.Stat(name); errors.Is(err, fs.ErrNotExist) {
 			empty = append(empty, dir)
 			continue

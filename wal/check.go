@@ -6,10 +6,10 @@ import (
 	"log/slog"
 	"maps"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
+	"weir/internal/direntry"
 	"weir/wal/vfs"
 )
 
@@ -101,7 +101,7 @@ func (d *Dir) namesToCheck() ([]string, error) {
 	}
 	var deleted []string
 	for _, e := range entries {
-		if e.IsDir() && strings.HasSuffix(e.Name(), deleteSuffix) {
+		if direntry.KindOf(e) == direntry.DeletedLog {
 			deleted = append(deleted, e.Name())
 		}
 		if checkName(e.Name()) != nil || e.Type().IsRegular() {

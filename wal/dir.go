@@ -14,18 +14,19 @@ import (
 	"time"
 
 	"weir/internal/budget"
+	"weir/internal/direntry"
 	"weir/internal/syserr"
 	"weir/wal/vfs"
 )
 
 const (
-	lockName     = ".lock"
-	tmpSuffix    = ".tmp"
-	deleteSuffix = "-delete" // suffix of the directory of a deleted log
-	maxNameLen   = 255       // maximum length of a file name
+	lockName     = direntry.Lock
+	tmpSuffix    = direntry.TempSuffix
+	deleteSuffix = direntry.DeleteSuffix
+	maxNameLen   = direntry.MaxName
 	// deletedNameLen is the length of what Remove appends to a name: a random part and
 	// deleteSuffix.
-	deletedNameLen = 11 + len(deleteSuffix)
+	deletedNameLen = direntry.RandomLen + len(deleteSuffix)
 
 	indexCacheBytes = 16 << 20 // size of the indexes of sealed segments in memory
 	tailBudgetBytes = 256 << 20
@@ -173,7 +174,7 @@ func makeDurable(fsys vfs.FS, path string) error {
 
 // checkWritable creates and removes a file.
 func (d *Dir) checkWritable() error {
-	name := d.path + "/.probe" + tmpSuffix
+	name := d.path + "/" + direntry.WriteProbe
 	f, err := d.fs.Create(name)
 	if err != nil {
 		return err
@@ -191,14 +192,15 @@ func (d *Dir) finishDeletes() error {
 	var deleted []string
 	for _, e := range entries {
 		name := d.path + "/" + e.Name()
-		switch ms, isDetached := parseDetached(e.Name()); {
-		case e.IsDir() && isDetached:
+		switch direntry.KindOf(e) {
+		case direntry.CutTail:
+			ms, _ := direntry.ParseCutTail(e.Name())
 			if _, err := d.fs.Stat(name + "/" + dataDir); notExist(err) { // a log may have such a name
 				d.cutTails.add(name, ms)
 			}
-		case e.IsDir() && strings.HasSuffix(e.Name(), deleteSuffix):
+		case direntry.DeletedLog:
 			deleted = append(deleted, e.Name())
-		case !e.IsDir() && strings.HasSuffix(e.Name(), tmpSuffix):
+		case direntry.Temporary:
 			if err := d.fs.Remove(name); err != nil {
 				return fmt.Errorf("remove leftover: %w", err)
 			}
@@ -340,7 +342,7 @@ func checkName(name string) error {
 		strings.ContainsAny(name, "/\x00"):
 		return fmt.Errorf("log name %q: not a file name", name)
 	case strings.HasSuffix(name, deleteSuffix) || strings.HasSuffix(name, tmpSuffix) ||
-		name == journalName || name == lockName || isStray(name):
+		name == journalName || name == lockName || direntry.IsRenamed(name, direntry.StraySuffix):
 		return fmt.Errorf("log name %q: reserved", name)
 	}
 	return nil
@@ -396,8 +398,7 @@ func (d *Dir) Remove(name string) error {
 		l.flush.ended.Store(false)
 		return d.fail("remove "+name, err)
 	}
-	suffix := fmt.Sprintf(".%010x%s", rand.Uint64()&(1<<40-1), deleteSuffix)
-	to := d.path + "/" + name[:min(len(name), maxNameLen-len(suffix))] + suffix
+	to := d.path + "/" + direntry.Renamed(name, deleteSuffix, rand.Uint64())
 	l.retire()
 	l.closeForMove()
 	err = vfs.TryRename(d.opts.FS, l.path, to)

@@ -14,6 +14,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"weir/internal/direntry"
 	"weir/wal/vfs"
 )
 
@@ -31,7 +32,7 @@ import (
 // An incomplete record at the end is ignored. An invalid record before a valid one means that the
 // file is damaged. It may have lowered a position, so the positions before it are discarded.
 const (
-	journalName   = "wal-checkpoint"
+	journalName   = direntry.WALCheckpoint
 	journalMagic  = 0x316b6357
 	journalHead   = 12
 	journalMaxLen = 1 << 20

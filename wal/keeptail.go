@@ -4,10 +4,9 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strconv"
-	"strings"
 	"time"
 
+	"weir/internal/direntry"
 	"weir/internal/syserr"
 	"weir/wal/vfs"
 )
@@ -111,9 +110,6 @@ func (l *Log) moveSegments(segs []*segment, dir string) error {
 	return l.syncNames()
 }
 
-// A cut tail whose log is gone is called NAME.MS-cut.
-const detachedSuffix = "-cut"
-
 // DetachCutTails durably moves the cut tails of a log to the top of the directory, so that they outlive
 // Remove until they expire.
 func (d *Dir) DetachCutTails(name string) error {
@@ -129,7 +125,7 @@ func (d *Dir) DetachCutTails(name string) error {
 		if !ok {
 			continue
 		}
-		detached := fmt.Sprintf("%s.%d%s", name, ms, detachedSuffix)
+		detached := fmt.Sprintf("%s.%d%s", name, ms, direntry.CutSuffix)
 		from, to := d.path+"/"+name+"/"+e.Name(), d.path+"/"+detached[max(len(detached)-maxNameLen, 0):]
 		if err := vfs.Move(d.fs, from, to); notExist(err) {
 			continue // it has just expired
@@ -143,14 +139,4 @@ func (d *Dir) DetachCutTails(name string) error {
 		d.log.Info("moved a cut tail out of a log that is being removed", "from", from, "path", to)
 	}
 	return nil
-}
-
-func parseDetached(name string) (ms int64, ok bool) {
-	name, ok = strings.CutSuffix(name, detachedSuffix)
-	dot := strings.LastIndexByte(name, '.')
-	if !ok || dot < 0 {
-		return 0, false
-	}
-	ms, err := strconv.ParseInt(name[dot+1:], 10, 64)
-	return ms, err == nil
 }

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"hash/crc32"
 
+	"weir/internal/direntry"
 	"weir/wal/vfs"
 )
 
@@ -11,7 +12,7 @@ import (
 // CompleteMs, BeganMs and Offset (8 bytes each, little-endian), and Log. It is not synced: without
 // it, the scrub starts again.
 const (
-	scrubName = "scrub-checkpoint"
+	scrubName = direntry.ScrubCheckpoint
 	scrubHead = 28
 )
 

@@ -3,22 +3,10 @@ package wal
 import (
 	"fmt"
 	"math/rand/v2"
-	"strings"
 
+	"weir/internal/direntry"
 	"weir/wal/vfs"
 )
-
-// The directory of a stray log is called NAME.XXXXXXXXXX-stray, with a random hexadecimal number.
-const (
-	straySuffix = "-stray"
-	strayDigits = 10
-)
-
-func isStray(name string) bool {
-	rest, ok := strings.CutSuffix(name, straySuffix)
-	dot := len(rest) - strayDigits - 1
-	return ok && dot > 0 && rest[dot] == '.' && strings.Trim(rest[dot+1:], "0123456789abcdef") == ""
-}
 
 // Stray is a log that SetAside has renamed.
 type Stray struct {
@@ -45,8 +33,7 @@ func (d *Dir) setAside(name string, dropState func(name string) error) (path str
 	defer l.flush.blockSyncs()()
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	suffix := fmt.Sprintf(".%0*x%s", strayDigits, rand.Uint64()>>(64-4*strayDigits), straySuffix)
-	path = d.path + "/" + name[:min(len(name), maxNameLen-len(suffix))] + suffix
+	path = d.path + "/" + direntry.Renamed(name, direntry.StraySuffix, rand.Uint64())
 	// The state goes first, for the same reason as in Remove. The rename needs no sync: if a crash
 	// undoes it, the log is found again.
 	l.flush.forgetLog()
@@ -77,7 +64,7 @@ func ListStrays(fsys vfs.FS, dir string) ([]Stray, error) {
 	}
 	var strays []Stray
 	for _, e := range entries {
-		if !e.IsDir() || !isStray(e.Name()) {
+		if direntry.KindOf(e) != direntry.StrayLog {
 			continue
 		}
 		stray := Stray{Path: dir + "/" + e.Name()}

@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"weir/broker/kafkadata/directory"
-	"weir/broker/replica"
+	"weir/internal/direntry"
 	"weir/internal/remedy"
 	"weir/internal/syserr"
 	"weir/protocol"
@@ -98,7 +98,7 @@ func (d *Dirs) findKafka() error {
 
 // holdsOwn reports whether Weir has its data in a directory itself, and not in a folder of it.
 func (d *Dirs) holdsOwn(path string) bool {
-	for _, name := range []string{metadataName, "wal-checkpoint"} {
+	for _, name := range []string{direntry.Metadata, direntry.WALCheckpoint} {
 		if _, err := d.cfg.FS.Stat(filepath.Join(path, name)); err == nil { // any error: findKafka reports one of the directory
 			return true
 		}
@@ -111,7 +111,7 @@ func (d *Dirs) holdsOwn(path string) bool {
 func (d *Dirs) refuseMix(path string) error {
 	entries, _ := d.cfg.FS.ReadDir(path) // any error: the directory goes offline when it is opened
 	for _, e := range entries {
-		if _, ok := directory.ParsePartition(e.Name()); !ok || replica.IsLog(e.Name()) {
+		if _, ok := directory.ParsePartition(e.Name()); !ok || direntry.IsLog(e.Name()) {
 			continue
 		}
 		if d.hasKafkaSegments(filepath.Join(path, e.Name())) {
@@ -164,7 +164,7 @@ func (d *Dirs) rejectOwnerless(path string) error {
 		return err
 	}
 	for _, p := range k.Partitions {
-		if !replica.IsLog(p.Folder()) && d.hasKafkaSegments(filepath.Join(path, p.Folder())) {
+		if !direntry.IsLog(p.Folder()) && d.hasKafkaSegments(filepath.Join(path, p.Folder())) {
 			return remedy.With(fmt.Errorf("log directory %s contains the Apache Kafka partition %s but no "+
 				"meta.properties, as after an incomplete export: restore that file, export again, or use an "+
 				"empty directory", path, p.Folder()),
@@ -204,7 +204,7 @@ func (d *Dirs) lockTop(x *dir) error {
 	if x.top == x.path || x.topLock != nil {
 		return nil
 	}
-	name := filepath.Join(x.top, ".lock")
+	name := filepath.Join(x.top, direntry.Lock)
 	lock, err := d.cfg.FS.Lock(name)
 	if errors.Is(err, vfs.ErrLocked) {
 		return remedy.With(fmt.Errorf("another broker, such as Apache Kafka, is using %s: stop it first (%w)", x.top,
@@ -290,7 +290,7 @@ func explainDenied(fsys vfs.FS, path string, err error) error {
 	if !errors.Is(err, fs.ErrPermission) {
 		return err
 	}
-	name := filepath.Join(path, "meta.properties")
+	name := filepath.Join(path, direntry.MetaProperties)
 	info, failed := fsys.Stat(name)
 	if failed != nil {
 		return err

@@ -4,12 +4,14 @@ import (
 	"errors"
 	"io/fs"
 	"path/filepath"
+
+	"weir/internal/direntry"
 )
 
 // resetName is a file in the metadata directory that exists while a reset is in progress. If it
 // exists when the broker starts, the broker was killed during a reset, and must begin the reset
 // again.
-const resetName = "reset.unfinished"
+const resetName = direntry.UnfinishedReset
 
 // BeginReset records the beginning of a reset. The metadata directory must be open.
 func (d *Dirs) BeginReset() error {

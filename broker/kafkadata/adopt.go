@@ -21,6 +21,7 @@ import (
 	"weir/broker/remotelog/deletions"
 	"weir/config"
 	"weir/controller"
+	"weir/internal/direntry"
 	"weir/internal/remedy"
 	"weir/protocol"
 	"weir/wal/vfs"
@@ -76,9 +77,9 @@ type Data struct {
 
 // The files beside the manifest.
 const (
-	deletionsFile = "kafka-deletions"
+	deletionsFile = direntry.KafkaDeletions
 	// ignoredFile has the ids of the manifest's Ignored directories. It outlasts the manifest.
-	ignoredFile = "kafka-ignored"
+	ignoredFile = direntry.KafkaIgnored
 )
 
 // Find returns the data of Kafka that the broker continues, or nil if there is none. It changes
@@ -292,7 +293,7 @@ func (d *Data) Close() error {
 func markOf(fsys vfs.FS, k *datadir.KafkaDir) string {
 	mark := ""
 	for _, name := range []string{
-		".kafka_cleanshutdown", "recovery-point-offset-checkpoint", "replication-offset-checkpoint",
+		direntry.CleanShutdown, "recovery-point-offset-checkpoint", "replication-offset-checkpoint",
 		metadata.DirName,
 	} {
 		info, err := fsys.Stat(filepath.Join(k.Directory.Path, name))

@@ -12,6 +12,7 @@ import (
 
 	"weir/broker/kafkadata/directory"
 	"weir/broker/partition"
+	"weir/internal/direntry"
 	"weir/protocol"
 	"weir/protocol/record"
 	"weir/wal/vfs"
@@ -21,7 +22,7 @@ import (
 // continues. It begins with a line that has the version of the format and the CRC-32C of the rest,
 // which is JSON.
 const (
-	noteName   = "kafka-data"
+	noteName   = direntry.KafkaManifest
 	noteHeader = "weir on kafka's data, version 1, CRC-32C %08x\n"
 )
 

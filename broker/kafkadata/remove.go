@@ -15,6 +15,7 @@ import (
 	"weir/broker/remotelog/deletions"
 	"weir/broker/replica"
 	"weir/controller"
+	"weir/internal/direntry"
 	"weir/protocol"
 	"weir/wal/vfs"
 )
@@ -25,11 +26,11 @@ import (
 //  2. The partitions and the metadata log.
 //  3. stateFiles, which are needed to find out what the remaining partitions have.
 //  4. The manifest.
-const ownerFile = "meta.properties"
+const ownerFile = direntry.MetaProperties
 
 // stateFiles are the other files that Kafka writes at the top of a directory.
 var stateFiles = []string{
-	".kafka_cleanshutdown", directory.Flushed, directory.LogStarts, directory.Compacted,
+	direntry.CleanShutdown, directory.Flushed, directory.LogStarts, directory.Compacted,
 	"replication-offset-checkpoint", "bootstrap.checkpoint",
 }
 
@@ -164,7 +165,7 @@ func (x *Leftover) addDir(k *directory.Directory) error {
 		p, _ := directory.ParsePartition(name)
 		at, isPartition := places[p]
 		switch {
-		case name == ".lock", directory.IsOurs(name):
+		case name == direntry.Lock, direntry.KindOf(e) == direntry.BesideKafka:
 		case name == ownerFile:
 			err = x.addFile(&x.owners, path)
 		case slices.Contains(stateFiles, name):

@@ -9,6 +9,7 @@ import (
 	"weir/broker/partition"
 	"weir/config"
 	"weir/controller"
+	"weir/internal/direntry"
 	"weir/protocol"
 	"weir/protocol/record"
 	"weir/wal"
@@ -127,23 +128,17 @@ func logName(topic string, id partition.ID) string {
 }
 
 // futureSuffix ends the name of a log that is being copied into a directory, as in Kafka.
-const futureSuffix = "-future"
+const futureSuffix = direntry.FutureSuffix
 
 // A log that gets the records of an older part ends with mergingSuffix, and with mergedSuffix when
 // it is complete.
 const (
-	mergingSuffix = "-merging"
-	mergedSuffix  = "-merged"
+	mergingSuffix = direntry.MergingSuffix
+	mergedSuffix  = direntry.MergedSuffix
 )
 
 // IsLog reports whether name is the name of a partition's log in a log directory.
-func IsLog(name string) bool {
-	for _, suffix := range []string{futureSuffix, mergingSuffix, mergedSuffix} {
-		name = strings.TrimSuffix(name, suffix)
-	}
-	_, ok := parseLogName(name)
-	return ok
-}
+func IsLog(name string) bool { return direntry.IsLog(name) }
 
 // IsUnfinishedCopy reports whether the log with this name is still being copied from another.
 func IsUnfinishedCopy(name string) bool {
@@ -153,21 +148,6 @@ func IsUnfinishedCopy(name string) bool {
 
 // parseLogName parses a name that logName has returned.
 func parseLogName(name string) (id partition.ID, ok bool) {
-	dot := strings.LastIndexByte(name, '.')
-	if dot < 0 {
-		return id, false
-	}
-	dash := strings.LastIndexByte(name[:dot], '-')
-	if dash <= 0 {
-		return id, false
-	}
-	n, err := strconv.ParseInt(name[dash+1:dot], 10, 32)
-	if err != nil || n < 0 {
-		return id, false
-	}
-	if id.Topic, err = protocol.ParseUUID(name[dot+1:]); err != nil {
-		return id, false
-	}
-	id.Partition = int32(n)
-	return id, strings.HasSuffix(name, "-"+strconv.Itoa(int(n))+name[dot:])
+	id.Topic, id.Partition, ok = direntry.ParseLog(name)
+	return id, ok
 }

@@ -12,6 +12,7 @@ import (
 
 	"weir/config"
 	"weir/container"
+	"weir/internal/direntry"
 	"weir/tools"
 )
 
@@ -23,7 +24,7 @@ func formatWithUsers(ctx context.Context, environ []string, file string, s *conf
 	if err != nil || len(credentials) == 0 {
 		return err
 	}
-	if _, err := os.Stat(filepath.Join(s.MetadataLogDir(), "meta.properties")); !errors.Is(err, fs.ErrNotExist) {
+	if _, err := os.Stat(filepath.Join(s.MetadataLogDir(), direntry.MetaProperties)); !errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
 	if file == "" {

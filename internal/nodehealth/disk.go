@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"weir/internal/direntry"
 	"weir/internal/steady"
 	"weir/internal/syserr"
 )
@@ -87,7 +88,7 @@ const (
 const maxRelapses = 2
 
 // probeName is the file that probes write. Earlier versions and Kafka ignore it.
-const probeName = ".weir_probe"
+const probeName = direntry.HealthProbe
 
 // NewDisk returns a Disk that does nothing until it is used.
 func NewDisk(c DiskConfig) *Disk {
@@ -309,7 +310,7 @@ func (d *Disk) probe() {
 // fits reports whether a new file can be written. The free space does not show that the inodes or a
 // quota are used up.
 func (d *Disk) fits(bytes int64) bool {
-	path := filepath.Join(d.cfg.Path, probeName+".tmp")
+	path := filepath.Join(d.cfg.Path, probeName+direntry.TempSuffix)
 	f, err := d.cfg.FS.OpenForWriting(path)
 	if err == nil {
 		_, err = f.Write(make([]byte, bytes))

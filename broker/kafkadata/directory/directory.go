@@ -9,17 +9,13 @@ import (
 	"strings"
 
 	"weir/config"
+	"weir/internal/direntry"
 	"weir/protocol"
 	"weir/wal/vfs"
 )
 
 // MetadataFolder is the folder in which Kafka keeps the metadata of a cluster without ZooKeeper.
-const MetadataFolder = "__cluster_metadata-0"
-
-const (
-	ownerName     = "meta.properties"
-	cleanStopName = ".kafka_cleanshutdown"
-)
+const MetadataFolder = direntry.Metadata + "-0"
 
 // Directory is one of the directories in Kafka's log.dirs.
 type Directory struct {
@@ -50,7 +46,7 @@ func Read(fsys vfs.FS, path string) (*Directory, error) {
 	if err != nil || !l.HasOwner || len(l.Partitions) == 0 && !l.HasMetadata {
 		return nil, err
 	}
-	l.Owner, err = readOwner(fsys, filepath.Join(path, ownerName))
+	l.Owner, err = readOwner(fsys, filepath.Join(path, direntry.MetaProperties))
 	return &l.Directory, err
 }
 
@@ -74,9 +70,9 @@ func List(fsys vfs.FS, path string) (*Listing, error) {
 		name := e.Name()
 		p, isPartition := ParsePartition(name)
 		switch {
-		case name == ownerName:
+		case name == direntry.MetaProperties:
 			d.HasOwner = true
-		case name == cleanStopName:
+		case name == direntry.CleanShutdown:
 			d.CleanlyStopped = true
 		case name == MetadataFolder:
 			d.HasMetadata = true

@@ -4,27 +4,17 @@ import (
 	"errors"
 	"io/fs"
 	"path/filepath"
-	"strconv"
-	"strings"
 
+	"weir/internal/direntry"
 	"weir/wal/vfs"
 )
 
-// Kafka does not start if log.dirs has a folder whose name is no partition. It ignores partitions
-// of __cluster_metadata other than the first. Weir's data lies one folder deeper, because old
-// versions of Kafka create and remove files in such a folder.
-const (
-	oursPrefix = "__cluster_metadata-"
-	firstOurs  = 9
-	oursFolder = "weir"
-)
+// oursFolder has Weir's data. It is one level below direntry.BesideKafkaName, because old versions of
+// Kafka create and remove files in that directory.
+const oursFolder = "weir"
 
 // IsOurs reports whether an entry in log.dirs has the name of a directory for Weir's data.
-func IsOurs(name string) bool {
-	digits, ok := strings.CutPrefix(name, oursPrefix)
-	n, err := strconv.Atoi(digits)
-	return ok && err == nil && n >= firstOurs
-}
+func IsOurs(name string) bool { return direntry.IsBesideKafka(name) }
 
 // FindOurs returns the directory below path that contains Weir's data, or "".
 func FindOurs(fsys vfs.FS, path string) string {
@@ -50,10 +40,10 @@ func PlaceOurs(fsys vfs.FS, paths []string) []string {
 		places[i] = FindOurs(fsys, path)
 		used[filepath.Base(filepath.Dir(places[i]))] = true
 	}
-	next := firstOurs
+	next := direntry.FirstBesideKafka
 	for i, path := range paths {
 		for places[i] == "" {
-			if name := oursPrefix + strconv.Itoa(next); !used[name] {
+			if name := direntry.BesideKafkaName(next); !used[name] {
 				places[i] = filepath.Join(path, name, oursFolder)
 			}
 			next++

@@ -14,6 +14,7 @@ import (
 	"weir/broker/kafkadata/metadata"
 	"weir/config"
 	"weir/controller"
+	"weir/internal/direntry"
 	"weir/wal/vfs"
 )
 
@@ -206,7 +207,7 @@ func (d *Directory) Finish(o Owner, m *Metadata, nowMs int64) error {
 	if m != nil && len(m.Voters) > 0 {
 		text += fmt.Sprintf("directory.id=%s\n", o.metadataDirID())
 	}
-	return vfs.ReplaceFile(d.fs, filepath.Join(d.path, "meta.properties"), []byte(text), 0o644)
+	return vfs.ReplaceFile(d.fs, filepath.Join(d.path, direntry.MetaProperties), []byte(text), 0o644)
 }
 
 func (d *Directory) writeMetadata(m *Metadata, nowMs int64) error {

@@ -7,6 +7,8 @@ import (
 	"os"
 	"path/filepath"
 	"syscall"
+
+	"weir/internal/direntry"
 )
 
 // HandOver gives an export that root has written to the user that Kafka runs as, and returns that
@@ -17,7 +19,7 @@ func HandOver(dir, source string) (user int, err error) {
 		return 0, nil
 	}
 	// A volume can belong to root, and be writable for the group of Kafka's user.
-	for _, path := range []string{dir, filepath.Join(source, "meta.properties"), source} {
+	for _, path := range []string{dir, filepath.Join(source, direntry.MetaProperties), source} {
 		info, err := os.Stat(path)
 		if err != nil {
 			continue // Kafka's files may have been removed

@@ -9,13 +9,14 @@ import (
 	"slices"
 
 	"weir/config"
+	"weir/internal/direntry"
 )
 
 // Flag is the origin of the settings that --ephemeral has chosen.
 const Flag = "--ephemeral"
 
 // markName is the file that marks a data directory as created for tests.
-const markName = "created-for-tests"
+const markName = direntry.CreatedForTests
 
 const markText = "weir broker --ephemeral found this directory empty, so a reset may remove its data.\n" +
 	"Delete this file to prevent that.\n"

@@ -11,6 +11,7 @@ import (
 
 	"weir/broker/datadir"
 	"weir/broker/replica"
+	"weir/internal/direntry"
 	"weir/protocol"
 	"weir/wal"
 	"weir/wal/vfs"
@@ -144,7 +145,7 @@ func (r *Report) change(path, plan string, dryRun bool, apply func() (string, er
 // locked returns apply with the directory's lock, because a broker may have started since Check.
 func (r *Report) locked(apply func() (string, error)) func() (string, error) {
 	return func() (string, error) {
-		lock, err := vfs.OS.Lock(filepath.Join(r.path, ".lock"))
+		lock, err := vfs.OS.Lock(filepath.Join(r.path, direntry.Lock))
 		if err != nil {
 			return "", err
 		}

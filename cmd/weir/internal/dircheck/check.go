@@ -12,17 +12,18 @@ import (
 	"weir/broker/datadir"
 	"weir/broker/kafkadata/directory"
 	"weir/controller/raft"
+	"weir/internal/direntry"
 	"weir/wal"
 	"weir/wal/vfs"
 )
 
 // unverified are the files of a data directory that Check does not read.
 var unverified = []Note{
-	{"branch-point", "a branch verifies it when it starts"},
-	{"branch-deletions", "a branch verifies it when it starts"},
-	{"branch-cache", "copies of records that the source of the branch has"},
-	{"kafka-data", "the broker verifies it when it starts"},
-	{"kafka-deletions", "the broker verifies it when it starts"},
+	{direntry.BranchPoint, "a branch verifies it when it starts"},
+	{direntry.BranchDeletions, "a branch verifies it when it starts"},
+	{direntry.BranchCache, "copies of records that the source of the branch has"},
+	{direntry.KafkaManifest, "the broker verifies it when it starts"},
+	{direntry.KafkaDeletions, "the broker verifies it when it starts"},
 }
 
 // Check verifies a directory of log.dirs or metadata.log.dir, and changes nothing. It always
@@ -50,7 +51,7 @@ func (r *Report) check(progress func(done, total int64)) error {
 		return err
 	}
 	for _, path := range slices.Compact([]string{dir, r.path}) {
-		lock, err := vfs.ReadOnly.Lock(filepath.Join(path, ".lock"))
+		lock, err := vfs.ReadOnly.Lock(filepath.Join(path, direntry.Lock))
 		if errors.Is(err, fs.ErrNotExist) {
 			continue // a running broker would have created it
 		}
@@ -76,10 +77,7 @@ func findData(dir string) (string, error) {
 	if path := directory.FindOurs(vfs.ReadOnly, dir); path != "" {
 		return path, nil
 	}
-	if slices.ContainsFunc(entries, func(e fs.DirEntry) bool {
-		return e.Name() == "wal-checkpoint" || logOf(e.Name()).Topic != "" ||
-			filepath.Join(dir, e.Name()) == datadir.MetadataPath(dir)
-	}) {
+	if slices.ContainsFunc(entries, direntry.HasOwnData) {
 		return dir, nil
 	}
 	if kafka, _ := directory.Read(vfs.ReadOnly, dir); kafka != nil {

@@ -10,6 +10,7 @@ import (
 
 	"weir/broker/datadir"
 	"weir/controller"
+	"weir/internal/direntry"
 	"weir/protocol"
 	"weir/wal/vfs"
 )
@@ -51,7 +52,7 @@ func (r *Report) noteMoved(name string, reports []*Report) bool {
 }
 
 func (d *Range) readMetadata(img *controller.Image) {
-	id, err := protocol.ParseUUID(strings.TrimSuffix(d.Name[strings.LastIndexByte(d.Name, '.')+1:], "-merged"))
+	id, err := protocol.ParseUUID(strings.TrimSuffix(d.Name[strings.LastIndexByte(d.Name, '.')+1:], direntry.MergedSuffix))
 	if err != nil {
 		return
 	}

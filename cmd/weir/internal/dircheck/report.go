@@ -4,8 +4,8 @@ import (
 	"strings"
 
 	"weir/broker/kafkadata/directory"
-	"weir/broker/replica"
 	"weir/controller"
+	"weir/internal/direntry"
 	"weir/wal"
 )
 
@@ -87,7 +87,7 @@ type Txn struct {
 }
 
 func logOf(name string) Log {
-	if replica.IsLog(name) {
+	if direntry.IsLog(name) {
 		if p, ok := directory.ParsePartition(name[:strings.LastIndexByte(name, '.')]); ok {
 			return Log{name, p.Topic, p.Index}
 		}
