@@ -20,6 +20,7 @@ import (
 
 	"weir/broker"
 	"weir/config"
+	"weir/internal/direntry/direntrytest"
 	"weir/internal/syserr"
 	"weir/protocol"
 	"weir/protocol/record"
@@ -112,7 +113,8 @@ func (l *Lines) Panics() string {
 // StartBroker runs a broker on listen with a new data directory. Settings are key=value.
 func StartBroker(t testing.TB, listen func(network, address string) (net.Listener, error), settings ...string) (*broker.Broker, *Lines) {
 	t.Helper()
-	sets := append([]string{"log.dirs=" + t.TempDir(), "listeners=PLAINTEXT://127.0.0.1:0"}, settings...)
+	dir := t.TempDir()
+	sets := append([]string{"log.dirs=" + dir, "listeners=PLAINTEXT://127.0.0.1:0"}, settings...)
 	source, err := config.FromSets(sets)
 	if err != nil {
 		t.Fatal(err)
@@ -135,6 +137,7 @@ func StartBroker(t testing.TB, listen func(network, address string) (net.Listene
 		if err := b.Close(); err != nil {
 			t.Errorf("close: %v", err)
 		}
+		direntrytest.Check(t, dir)
 		if text := log.Panics(); text != "" {
 			t.Errorf("the broker panicked:\n%s", text)
 		}

@@ -14,6 +14,7 @@ import (
 
 	"weir/broker"
 	"weir/config"
+	"weir/internal/direntry/direntrytest"
 	"weir/internal/syserr"
 )
 
@@ -52,7 +53,10 @@ func StartClusterOf(t testing.TB, n int, cfg broker.ClusterConfig) (*broker.Clus
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() { c.Close() })
+	t.Cleanup(func() {
+		c.Close()
+		direntrytest.Check(t, cfg.Dir)
+	})
 	return c, log
 }
 

@@ -18,6 +18,7 @@ import (
 
 	"weir/config"
 	"weir/internal/budget"
+	"weir/internal/direntry/direntrytest"
 	"weir/internal/memnet"
 	"weir/security/securitytest"
 	"weir/testing/internal/testdisk"
@@ -281,6 +282,9 @@ func (c *Cluster) shutDown() {
 		c.awaitExit(p)
 	}
 	c.checkLogins()
+	for _, id := range c.Nodes() {
+		direntrytest.Check(c, c.node(id).disk.Dir())
+	}
 	time.Sleep(time.Hour) // Serf and Raft leave goroutines that wait for a timeout
 	for _, p := range c.processes {
 		if err := checkReturned(append(p.budget.Memory(), p.budget.Descriptors()...)...); err != nil {

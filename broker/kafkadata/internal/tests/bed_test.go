@@ -19,6 +19,7 @@ import (
 	"weir/broker/kafkadata/metadata"
 	"weir/config"
 	"weir/controller"
+	"weir/internal/direntry/direntrytest"
 	"weir/wal/vfs"
 )
 
@@ -99,7 +100,12 @@ func startWith(t *testing.T, cfg broker.Config) *broker.Broker {
 	t.Helper()
 	b, err := broker.Start(t.Context(), cfg)
 	must(t, err)
-	t.Cleanup(func() { b.Close() })
+	t.Cleanup(func() {
+		b.Close()
+		for _, dir := range cfg.Settings.LogDirs() {
+			direntrytest.Check(t, filepath.Join(dir, "__cluster_metadata-9"))
+		}
+	})
 	return b
 }
 

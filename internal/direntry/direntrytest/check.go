@@ -1,0 +1,34 @@
+package direntrytest
+
+import (
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"testing"
+
+	"weir/internal/direntry"
+)
+
+// Check checks the data directories at or below root. Their brokers must have stopped.
+func Check(t testing.TB, root string) {
+	t.Helper()
+	entries, _ := os.ReadDir(root) // any error: tests remove directories, and make them unreadable
+	isData := slices.ContainsFunc(entries, direntry.HasOwnData)
+	for _, e := range entries {
+		switch {
+		case isData:
+			Entry(t, root, e)
+		case e.IsDir():
+			Check(t, filepath.Join(root, e.Name()))
+		}
+	}
+}
+
+// Entry checks one entry of a data directory.
+func Entry(t testing.TB, dir string, e fs.DirEntry) {
+	t.Helper()
+	if direntry.KindOf(e) == direntry.Foreign {
+		t.Errorf("%s has the unknown entry %s: add it to direntry.KindOf, and decide whether it belongs to the cluster", dir, e.Name())
+	}
+}
