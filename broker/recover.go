@@ -23,7 +23,8 @@ type Recovery struct {
 	LostEntries        int64    // of the metadata, as far as logs, damaged files and tiered storage prove
 	Empty              []string // the partitions of which no survivor has records, without internal topics
 	// These are logs, as topic-partition@node. Moved are longer than all assigned replicas, and replace one. SetAside
-	// are from an abandoned history. Borrowed are too, but continue, because the chosen history has no records.
+	// are from an abandoned history, and become stray logs. Borrowed are from one too, but continue, because the
+	// chosen history has no records.
 	Moved, SetAside, Borrowed []string
 	// Unknown are the topics with stray logs, as name(id), and Adopted the new topics for RecoveryOptions.Adopt.
 	// Unreadable describes what could not be compared.

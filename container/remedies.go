@@ -172,7 +172,7 @@ func (r Refusal) recoverCommands(x remedy.Recover) (sentence string, commands []
 		sentence += ". Partitions with no replica left stay offline, and min.insync.replicas may need lowering (docs/backup.md)"
 	} else if len(nodes) > 1 && r.Settings.HasRole("broker") { // a controller has no records that would favor its history
 		flags += fmt.Sprint(" --prefer ", r.Self.ID)
-		sentence += ". If the nodes have two histories, --prefer continues this node's, and sets the other's records aside"
+		sentence += ". If the nodes have two histories, --prefer continues this node's, and keeps the other's records as stray logs"
 	}
 	commands = []string{"docker compose stop"} // also the clients
 	if x.NewCluster {

@@ -154,7 +154,7 @@ func (c *CheckedLog) addPlannedRepairs(r *recovery) {
 	}
 	for _, index := range r.aside {
 		c.addRepair(l.segmentPath(index), "follows the unsynced end of the log at offset %d: it is "+
-			"set aside", r.next)
+			"kept as a cut tail", r.next)
 	}
 	for _, index := range r.obsolete {
 		c.addRepair(l.segmentPath(index), "left by an interrupted deletion or compaction: it is removed")
@@ -219,14 +219,15 @@ func (c *CheckedLog) checkAborted(r *recovery, start int64) error {
 	return nil
 }
 
-func (c *CheckedLog) listCutTails(r *recovery) error {
+// listCutTails also lists those that it cannot read, with the size -1.
+func (c *CheckedLog) listCutTails(r *recovery) (err error) {
 	for _, ms := range r.found.cutTails {
 		path := r.log.cutTailPath(ms)
-		size, err := TreeSize(r.log.dir.fs, path)
-		if err != nil {
-			return err
+		size, failed := TreeSize(r.log.dir.fs, path)
+		if failed != nil {
+			size, err = -1, failed
 		}
 		c.CutTails = append(c.CutTails, Stray{Path: path, Size: size})
 	}
-	return nil
+	return err
 }

@@ -12,7 +12,7 @@ import (
 )
 
 // errTailTooLarge leaves the log unchanged and its directory online.
-var errTailTooLarge = errors.New("the records to truncate may be the only copy, and cannot be set aside")
+var errTailTooLarge = errors.New("the records to truncate may be the only copy, and cannot be kept as a cut tail")
 
 // SetAsideFrom is like TruncateTo, but keeps the intact batches as a cut tail and logs where. It
 // copies at most one segment, and renames the later ones. After a crash at any point, each batch is
@@ -22,7 +22,7 @@ func (l *Log) SetAsideFrom(offset int64) error {
 	return l.truncate(offset, retention < 0 || retention >= time.Millisecond)
 }
 
-// keepTail sets aside the batches that the cut c removes. If moved is set, files are missing from the
+// keepTail keeps the batches that the cut c removes. If moved is set, files are missing from the
 // log, and it is unusable unless the caller completes the cut.
 func (l *Log) keepTail(segs []*segment, c cutPoint) (moved bool, err error) {
 	d, s, later := l.dir, segs[c.segIndex], segs[c.segIndex+1:]
@@ -53,8 +53,8 @@ func (l *Log) keepTail(segs []*segment, c cutPoint) (moved bool, err error) {
 			return true, err
 		}
 	}
-	d.log.Warn("set aside truncated records, which may have been acknowledged; read them with "+
-		"`weir kafka-dump-log` before log.cut.tail.retention.ms has passed",
+	d.log.Warn("truncated records, which may have been acknowledged, are kept as a cut tail; read them "+
+		"with `weir kafka-dump-log` before log.cut.tail.retention.ms has passed",
 		"log", l.name, "first", from, "last", end-1, "path", dir)
 	return len(later) > 0, nil
 }

@@ -17,7 +17,7 @@ import (
 //     is cut, and the log does not end below the position. A segment with a matching sidecar is not
 //     read.
 //   - From it on, everything is scanned. The first invalid byte or missing segment ends the log,
-//     and the intact batches after it are set aside (cuttail.go).
+//     and the intact batches after it are kept as a cut tail (cuttail.go).
 //   - Without a position, the newest sidecar takes its place, and all segments are scanned.
 //
 // Only these files are removed:

@@ -44,7 +44,7 @@ func (d *Dir) setAside(name string, dropState func(name string) error) (path str
 	if err != nil {
 		l.leaving.Store(false)
 		l.flush.ended.Store(false)
-		return "", fmt.Errorf("set aside %s: %w", l.path, err)
+		return "", fmt.Errorf("keep %s as a stray log: %w", l.path, err)
 	}
 	l.closeForGood()
 	d.mu.Lock()

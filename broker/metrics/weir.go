@@ -77,7 +77,7 @@ var weirFamilies = slices.Concat([]Family{
 			}
 		}},
 	{"weir_log_dir_stray_bytes", "gauge", "dir",
-		"Size of the logs that were set aside because the metadata does not know them. They stay " +
+		"Size of the stray logs, which the metadata does not know. They stay " +
 			"until you remove them.",
 		func(p *page, s *Snapshot) {
 			for _, d := range s.Dirs {

@@ -92,5 +92,5 @@ func (all members) askForChoice() error {
 			all.where(m.conflictsWith).ids(), changed, offsets)
 	}
 	return fmt.Errorf("the nodes have different histories, which cannot be ordered. Nothing was changed. Add --prefer NODE "+
-		"with one of these nodes to continue its history; the logs of the others are set aside:%s", &text)
+		"with one of these nodes to continue its history; the logs of the others are kept as stray logs:%s", &text)
 }

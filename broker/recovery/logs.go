@@ -41,8 +41,8 @@ func (all members) sortLogs(img *controller.Image) foundLogs {
 	return foundLogs{known, unknown}
 }
 
-// chooseCopies returns the usable logs of a partition that have records, the longest first, and plans to set aside
-// other histories' logs. A partition that the chosen history has no records of continues with another's.
+// chooseCopies returns the usable logs of a partition that have records, the longest first, and plans to keep other
+// histories' logs as stray logs. A partition that the chosen history has no records of continues with another's.
 func (p *Plan) chooseCopies(logs []logCopy) (usable []logCopy) {
 	if len(logs) == 0 {
 		return nil

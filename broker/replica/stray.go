@@ -11,7 +11,7 @@ import (
 // sortLogs compares the logs in a directory with the first complete metadata image, and adds those
 // of this broker's partitions to found. It deletes a log only if the metadata proves that it is
 // obsolete. A log that the metadata merely does not know, or expects elsewhere, may be the last
-// copy, so it is set aside.
+// copy, so it is kept as a stray log.
 func (d *dir) sortLogs(img *controller.Image, found *foundLogs) {
 	if d.store == nil {
 		return
@@ -45,8 +45,8 @@ func (d *dir) sortLogs(img *controller.Image, found *foundLogs) {
 	}
 }
 
-// keepReplaced marks the replicas that a recovery takes from this running broker, so that they are set aside. No
-// reassignment has copied them.
+// keepReplaced marks the replicas that a recovery takes from this running broker, so that they become stray logs.
+// No reassignment has copied them.
 func (m *Manager) keepReplaced(delta *controller.Delta) {
 	for _, t := range delta.Topics {
 		if t.Old == nil {
@@ -78,9 +78,9 @@ func (d *dir) removeObsolete(name string) {
 
 // The warnings of setAside.
 const (
-	unknownLog   = "set aside a stray log that is not in the metadata; if its topic was deleted, remove it with weir check --remove-strays"
-	abandonedLog = "set aside a log whose partition has continued without it (lost.data.policy); get its records back with " +
-		"weir cluster recover --adopt TOPIC, or remove it with weir check --remove-strays"
+	unknownLog   = "a log that is not in the metadata is kept as a stray log; if its topic was deleted, remove it with weir check --remove-strays"
+	abandonedLog = "a log whose partition has continued without it (lost.data.policy) is kept as a stray log; get its " +
+		"records back with weir cluster recover --adopt TOPIC, or remove it with weir check --remove-strays"
 )
 
 func (d *dir) setAside(name, warning string) {
@@ -89,7 +89,7 @@ func (d *dir) setAside(name, warning string) {
 	d.noStrays = false
 	path, err := d.store.SetAside(name)
 	if err != nil {
-		d.m.log.Error("could not set aside a stray log that is not in the metadata", "log", name,
+		d.m.log.Error("could not rename a log to keep it as a stray log", "log", name,
 			"dir", d.Path, "error", err)
 		return
 	}

@@ -6,5 +6,5 @@
 // which offsets the objects had, to notice when some are missing (known.go). Start reading at
 // store.go, which runs the periodic work, then copy.go for uploads, and read.go for reads. Package
 // object has the format, and package s3 the client. rollback.go detects restored metadata, and fence.go
-// sets the objects aside that a recovery has abandoned.
+// excludes the objects that a recovery has abandoned.
 package tier

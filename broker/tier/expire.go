@@ -21,7 +21,7 @@ type chores struct {
 	cuts                 []string        // keys of objects that say where the partition starts
 	savedCut             int64           // the highest of these offsets
 	listedStart          int64           // where the partition started when its objects were listed
-	abandoned            int             // the number of objects that are set aside
+	abandoned            int             // the number of abandoned objects
 	needsCut, needsFence bool            // see settle
 	next                 fence           // from nextFence
 }

@@ -70,6 +70,7 @@ func (c *contents) applyFence(f fence) {
 	c.objects = slices.DeleteFunc(c.objects, func(o object.Object) bool {
 		if f.excludes(o) && o.Generation == 0 {
 			c.abandoned++
+			c.abandonedBytes += o.Size
 		}
 		return f.excludes(o)
 	})
@@ -236,13 +237,13 @@ func (s *Store) settle(p *part, c *replica.Copyable) error {
 
 var errDeposed = errors.New("the partition has a new leader")
 
-// reportAbandoned logs once that objects below a prefix are set aside.
+// reportAbandoned logs once that there are abandoned objects below a prefix.
 func (s *Store) reportAbandoned(prefix string, objects int) {
 	if objects == 0 {
 		return
 	}
 	if _, isLogged := s.abandoned.LoadOrStore(prefix, true); !isLogged {
-		s.log.Warn("tiered storage keeps objects whose records a recovery has abandoned; they are not served, "+
+		s.log.Warn("tiered storage keeps abandoned objects, whose records a recovery has given up; they are not served, "+
 			"and are deleted with their topic", "prefix", prefix, "objects", objects)
 	}
 }

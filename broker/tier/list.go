@@ -21,6 +21,7 @@ type contents struct {
 	next                 fence // from nextFence
 	lossEpoch            int32 // in which lost.data.policy has last restarted the partition, or 0
 	abandoned            int   // the number of objects that applyFence has removed
+	abandonedBytes       int64 // their size
 }
 
 // maxLists limits the requests that list one partition at the same time. A store returns at most

@@ -316,7 +316,7 @@ func (s *Store) maintain(img *controller.Image, t *controller.Topic, p *part) {
 	s.reportAbandoned(s.partitionPrefix(p.id), p.abandoned)
 	if err := s.settle(p, &c); err != nil {
 		if !errors.Is(err, errDeposed) {
-			s.logError("cannot set abandoned objects aside", t.Name, p.id.Partition, err)
+			s.logError("cannot mark abandoned objects", t.Name, p.id.Partition, err)
 		}
 		return
 	}

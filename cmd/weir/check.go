@@ -12,6 +12,7 @@ import (
 
 	"weir/cmd/weir/commands"
 	"weir/cmd/weir/internal/dircheck"
+	"weir/config"
 )
 
 func checkCommand(p process) *cobra.Command {
@@ -21,8 +22,9 @@ func checkCommand(p process) *cobra.Command {
 		Short: "Verify the data directories of a stopped broker",
 		Long: `Read the partitions and the metadata in directories of log.dirs or metadata.log.dir, and verify
 their checksums. The command lists damaged offsets, what the next start repairs automatically, and
-stray data. It does not read tiered storage. The broker must be stopped. Specify all its
-directories.
+the data that Weir keeps but does not serve: set-aside cluster data, stray logs, quarantined
+metadata, cut tails and abandoned objects. It reads tiered storage only to list the last, and only
+with --config or --set. The broker must be stopped. Specify all its directories.
 
 The exit code is 1 if something is damaged or could not be read.
 
@@ -32,10 +34,10 @@ Nothing is changed without one of the following flags.
 without an error. Use it only if no other replica and no backup has the records. It changes a
 replicated or tiered partition only if --partition specifies it.
 
---resync sets a replica's log aside as a stray log. After its start, the broker copies the partition
+--resync keeps a replica's log as a stray log. After its start, the broker copies the partition
 from the leader. Use it only if another replica has the records.
 
---remove-strays permanently deletes stray logs and stray metadata.
+--remove-strays permanently deletes stray logs and quarantined metadata.
 
 --set-directory-id restores the id of a directory that has lost its meta.properties. Use it only if
 the broker's log advises it, and the directory is not an outdated copy.`,
@@ -54,8 +56,10 @@ the broker's log advises it, and the directory is not an outdated copy.`,
 	c.Flags().StringSliceVar(&f.partitions, "partition", nil,
 		"discard records or remove stray logs only of these `partitions`, such as orders-0")
 	c.Flags().StringSliceVar(&f.resync, "resync", nil, "copy these `partitions` again from other replicas")
-	c.Flags().BoolVar(&f.removeStrays, "remove-strays", false, "permanently delete stray logs and stray metadata")
+	c.Flags().BoolVar(&f.removeStrays, "remove-strays", false, "permanently delete stray logs and quarantined metadata")
 	c.Flags().StringVar(&f.directoryID, "set-directory-id", "", "write this `id` into the directory's meta.properties")
+	c.Flags().StringVar(&f.configs.file, "config", "", "list abandoned objects in the tiered storage of this properties `file`")
+	c.Flags().StringArrayVar(&f.configs.sets, "set", nil, "set the broker's config `key=value`, as with --config; can be repeated")
 	c.MarkFlagsMutuallyExclusive("give-up-damaged", "resync", "remove-strays", "set-directory-id")
 	return c
 }
@@ -65,6 +69,7 @@ type checkFlags struct {
 	json, giveUp, dryRun, removeStrays bool
 	partitions, resync                 []string
 	directoryID                        string
+	configs                            settingFlags
 }
 
 // change makes the requested change other than giving up, if all directories could be checked.
@@ -86,6 +91,12 @@ func runCheck(p process, dirs []string, f checkFlags) (result error) {
 	if len(f.partitions) > 0 && !f.giveUp && !f.removeStrays {
 		return errors.New("--partition selects what is discarded: add --give-up-damaged or --remove-strays")
 	}
+	var configs *config.Static
+	if f.configs.file != "" || len(f.configs.sets) > 0 {
+		if configs, _, result = f.configs.resolve(p.environ); result != nil {
+			return result
+		}
+	}
 	var reports []*dircheck.Report
 	for _, dir := range dirs {
 		progress := newCheckProgress(p.err, dir)
@@ -105,6 +116,7 @@ func runCheck(p process, dirs []string, f checkFlags) (result error) {
 		f.giveUp = false
 	}
 	dircheck.Relate(reports)
+	dircheck.ListAbandoned(reports, configs)
 	if err := f.change(reports, result == nil); err != nil {
 		p.printError(err)
 		result = exitCode(1)

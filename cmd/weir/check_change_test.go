@@ -19,11 +19,11 @@ func TestCheckRemovesStrays(t *testing.T) {
 	wantCheck(t, []string{"--remove-strays", "--dry-run", dir}, 0, "would be removed")
 	wantCheck(t, []string{"--remove-strays", dir, filepath.Join(dir, "missing")}, 1, "nothing is changed")
 	flipBit(t, dir, "__cluster_metadata/log/*", 40)
-	wantCheck(t, []string{"--remove-strays", dir}, 1, "no stray data is removed")
+	wantCheck(t, []string{"--remove-strays", dir}, 1, "nothing is removed")
 	flipBit(t, dir, "__cluster_metadata/log/*", 40)
 	wantCheck(t, []string{"--remove-strays", "--partition", "a-0", dir}, 0, strays[0]+": removed")
 	wantCheck(t, []string{"--remove-strays", dir}, 0, strays[1]+": removed", filepath.FromSlash(strays[2])+": removed")
-	if out := wantCheck(t, []string{dir}, 0, "logs: 3,"); strings.Contains(out, "Stray data") {
+	if out := wantCheck(t, []string{dir}, 0, "logs: 3,"); strings.Contains(out, "Kept data") {
 		t.Errorf("stray data remains:\n%s", out)
 	}
 }

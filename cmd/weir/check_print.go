@@ -21,8 +21,15 @@ func printFindings(w io.Writer, r *dircheck.Report) {
 		return fmt.Sprintf("%s\n    %s at byte %d: %s", text, d.File, d.Position, d.Reason)
 	})
 	printSection(w, "The next start repairs", r.Repairs, noteText)
-	printSection(w, "Stray data", r.Strays, func(s dircheck.Stray) string {
-		return fmt.Sprintf("%s: %s, %s", s.Path, s.Kind, commands.BytesText(&s.Bytes))
+	printSection(w, "Kept data", r.Strays, func(s dircheck.Stray) string {
+		text := fmt.Sprintf("%s: %s, %s", s.Path, s.Name(), commands.BytesText(s.Bytes))
+		if s.Bytes == nil {
+			text += " size"
+		}
+		if s.Remark != "" {
+			text += " (" + s.Remark + ")"
+		}
+		return text
 	})
 	printSection(w, "Not verified", r.NotVerified, noteText)
 	printSection(w, "Changes", r.Changes, noteText)

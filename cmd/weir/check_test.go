@@ -181,9 +181,9 @@ func TestGiveUpKeepsOtherCopies(t *testing.T) {
 		t.Fatalf("more than one partition was given up:\n%s", out)
 	}
 	wantCheck(t, append(giveUp, "--partition", "tiered-0"), 1, "Discarding:\n  topic tiered")
-	wantCheck(t, []string{"--resync", "replicated-0", "--dry-run", giveUp[0]}, 0, "would be set aside")
-	wantCheck(t, []string{"--resync", "replicated-0", giveUp[0]}, 0, "set aside as replicated-0.")
-	wantCheck(t, giveUp[:1], 0, "-stray: log")
+	wantCheck(t, []string{"--resync", "replicated-0", "--dry-run", giveUp[0]}, 0, "would be kept as a stray log")
+	wantCheck(t, []string{"--resync", "replicated-0", giveUp[0]}, 0, "kept as the stray log replicated-0.")
+	wantCheck(t, giveUp[:1], 0, "-stray: stray log")
 	if err := os.RemoveAll(filepath.Join(root, "2", "__cluster_metadata")); err != nil {
 		t.Fatal(err)
 	}

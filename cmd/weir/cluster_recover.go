@@ -163,8 +163,8 @@ What can be lost:
 	printPartitions(out, "Partitions whose surviving replicas were all out of sync", r.AtRisk)
 	printPartitions(out, "Partitions without a surviving replica, which stay offline", r.Offline)
 	printPartitions(out, "Partitions of which no survivor has records", r.Empty)
-	printPartitions(out, "Logs of an abandoned history, which are set aside", r.SetAside)
-	printPartitions(out, "Topics with logs that the metadata does not know, which are set aside unless you add --adopt", r.Unknown)
+	printPartitions(out, "Logs of an abandoned history, which are kept as stray logs", r.SetAside)
+	printPartitions(out, "Topics with logs that the metadata does not know, which are kept as stray logs unless you add --adopt", r.Unknown)
 	if len(r.Moved)+len(r.Borrowed)+len(r.Adopted)+len(r.Retained) > 0 {
 		fmt.Fprintln(out, "\nWhat is rescued:")
 	}

@@ -48,7 +48,7 @@ func isDiskFull(err error) bool {
 	return syserr.IsNoSpace(err) || strings.Contains(err.Error(), "no space left on device") // Raft does not wrap errors
 }
 
-// offerSetAside adds the data that is set aside to the error of a full disk. It lists each directory, because their
+// offerSetAside adds the set-aside cluster data to the error of a full disk. It lists each directory, because their
 // parent can have the plan of an unfinished move.
 func offerSetAside(err error, s *config.Static) error {
 	if s == nil || !isDiskFull(err) {
@@ -58,9 +58,9 @@ func offerSetAside(err error, s *config.Static) error {
 	if len(paths) == 0 {
 		return err
 	}
-	return remedy.With(fmt.Errorf("%w. Data of an earlier cluster is set aside in %s (docs/lost-data.md)", err, strings.Join(paths, " and ")),
+	return remedy.With(fmt.Errorf("%w. There is set-aside cluster data in %s (docs/lost-data.md)", err, strings.Join(paths, " and ")),
 		remedy.Advice("Free space on that disk, or enlarge it. Then run docker compose up -d."),
-		remedy.Run{When: "To DELETE the records that are set aside", Command: append([]string{"rm", "-r"}, paths...)})
+		remedy.Run{When: "To DELETE the set-aside cluster data, with its records", Command: append([]string{"rm", "-r"}, paths...)})
 }
 
 // remediesOf returns at least one remedy for the error of a broker with these directories. An error that

@@ -39,7 +39,7 @@
 // # Damage
 //
 // At a start, state.go reads the whole directory without changing it, with scan.go for the log. open.go
-// then decides, and repair.go removes torn writes or sets damaged metadata aside. After that, rejoin.go
+// then decides, and repair.go removes torn writes or quarantines damaged metadata. After that, rejoin.go
 // keeps the node out of elections until a leader has sent it the metadata again. In a running node,
 // scrub.go looks for damage, and heal.go replaces damaged files with a snapshot from memory. check.go and
 // offline.go read the directory of a stopped node.

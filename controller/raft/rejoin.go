@@ -20,7 +20,7 @@ import (
 // still counts as one that holds the metadata of a cluster.
 const (
 	rejoinName   = "rejoining"
-	rejoinReason = "the node has set damaged metadata aside, and has not received it again yet"
+	rejoinReason = "the node has quarantined damaged metadata, and has not received it again yet"
 )
 
 func rejoinPath(dir string) string { return filepath.Join(dir, snapshotsName, rejoinName) }
@@ -45,7 +45,7 @@ func canRejoin(s *state, id int32) bool {
 	return s.stableDamage == nil && (s.rejoining || replaceable(s.servers, id))
 }
 
-// Rejoining reports whether a node has set damaged metadata aside and still waits for a leader's.
+// Rejoining reports whether a node has quarantined damaged metadata and still waits for a leader's.
 // Meanwhile Servers may be empty or outdated.
 func (n *Node) Rejoining() bool { return n.rejoin.active.Load() }
 

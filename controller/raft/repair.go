@@ -18,8 +18,8 @@ import (
 	"github.com/tidwall/wal"
 )
 
-// strayName is the directory for what recovery takes out of the metadata. Each start that needs it
-// creates a subdirectory. Only the operator removes them.
+// strayName is the directory of the quarantined metadata, which recovery takes out. Each start that needs
+// it creates a subdirectory. Only the operator removes them.
 const strayName = "stray"
 
 // repair makes all changes of one recovery. After a crash at any step, the next start continues.
@@ -85,8 +85,8 @@ func (r *repair) setMetadataAside(loss *Damage) (*state, error) {
 			return nil, err
 		}
 	}
-	r.logger.Error("metadata: this node's copy is corrupt and was set aside; the node does not "+
-		"vote until the active controller has sent the metadata again",
+	r.logger.Error("metadata: this node's copy is corrupt and is kept as quarantined metadata; the node "+
+		"does not vote until the active controller has sent the metadata again",
 		"damage", loss.String(), "moved_to", r.stray)
 	return readState(r.dir, nil)
 }

@@ -13,7 +13,7 @@ import (
 )
 
 // Salvage is ReadCopy for metadata that may be damaged. The copy ends before the first lost entry. If the node
-// has set its metadata aside and has not received more since, Salvage reads that instead.
+// has quarantined its metadata and has not received more since, Salvage reads that instead.
 func Salvage(dir string, withImage bool) (Copy, error) {
 	c, err := salvage(dir, snapshotsName, withImage)
 	if err != nil || !c.Rejoining || c.Damage != "" {

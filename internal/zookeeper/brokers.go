@@ -177,5 +177,5 @@ func Latest(all []Broker) (latest []Broker) {
 
 // SplitRemedy says what to do about brokers that share a ZooKeeper but not a cluster.
 const SplitRemedy = "Weir never merges clusters. To get one, stop the brokers of all clusters but one, move their data " +
-	"directories aside, and start them again with a running ZooKeeper or with cluster.join; their records are not " +
+	"directories elsewhere, and start them again with a running ZooKeeper or with cluster.join; their records are not " +
 	"copied. If the clusters should be separate, give each its own chroot in zookeeper.connect."

@@ -54,6 +54,15 @@ func Open(dir string) (*Bucket, error) {
 	return b, nil
 }
 
+// OpenExisting is Open for a reader: it creates and removes nothing.
+func OpenExisting(dir string) (*Bucket, error) {
+	root, err := os.OpenRoot(dir)
+	if err != nil {
+		return nil, fmt.Errorf("cannot read the tiered storage directory: %w", err)
+	}
+	return &Bucket{path: dir, root: root}, nil
+}
+
 // AddUser notes that the broker with these log directories uses the folder.
 func (b *Bucket) AddUser(logDirectories []protocol.UUID) error {
 	for _, id := range logDirectories {

@@ -96,7 +96,7 @@ func TestCorruptMetadataInCluster(t *testing.T) {
 			t.Fatal(err)
 		}
 		if len(testbed.LogsNamed(t, filepath.Join(metadata, "stray"), "*")) != 1 {
-			t.Errorf("broker %d has not set its metadata aside", id)
+			t.Errorf("broker %d has not quarantined its metadata", id)
 		}
 	}
 }

@@ -20,7 +20,7 @@ import (
 // This file has the changes other than GiveUp. Each takes the reports of a broker's directories, and
 // adds to their Changes and Errors. If it returns an error, or with dryRun, it changes nothing.
 
-// Resync sets the logs of replicated partitions aside, so that the broker copies them again.
+// Resync keeps the logs of replicated partitions as stray logs, so that the broker copies them again.
 // partitions are given as TOPIC-PARTITION.
 func Resync(reports []*Report, partitions []string, dryRun bool) error {
 	chosen := map[*Report][]string{}
@@ -33,7 +33,7 @@ func Resync(reports []*Report, partitions []string, dryRun bool) error {
 	}
 	for r, names := range chosen {
 		for _, name := range names {
-			r.change(filepath.Join(r.path, name), "would be set aside", dryRun, func() (string, error) { return r.resync(name) })
+			r.change(filepath.Join(r.path, name), "would be kept as a stray log", dryRun, func() (string, error) { return r.resync(name) })
 		}
 	}
 	return nil
@@ -84,22 +84,23 @@ func (r *Report) resync(name string) (string, error) {
 	if err == nil {
 		r.Damaged = slices.DeleteFunc(r.Damaged, func(d Range) bool { return d.Name == name })
 	}
-	return "set aside as " + filepath.Base(path) + "; the broker copies the partition again", errors.Join(err, dir.Close())
+	return "kept as the stray log " + filepath.Base(path) + "; the broker copies the partition again", errors.Join(err, dir.Close())
 }
 
-// RemoveStrays deletes stray logs and stray metadata, or only the stray logs of some partitions. Cut
-// tails expire by themselves.
+// RemoveStrays deletes stray logs and quarantined metadata, or only the stray logs of some partitions,
+// and no other kept data.
 func RemoveStrays(reports []*Report, partitions []string, dryRun bool) error {
 	for _, r := range reports {
 		if !r.Intact() && len(partitions) == 0 {
-			return fmt.Errorf("no stray data is removed, because it may have what is damaged in %s: repair that "+
+			return fmt.Errorf("nothing is removed, because stray logs and quarantined metadata may have what is damaged in %s: repair that "+
 				"first, or select stray logs with --partition", r.Directory)
 		}
 	}
 	for _, r := range reports {
 		r.Strays = slices.DeleteFunc(r.Strays, func(s Stray) bool {
 			log := logOf(strings.TrimSuffix(filepath.Base(s.Path), filepath.Ext(s.Path)))
-			if s.Kind == "cut tail" || len(partitions) > 0 && (s.Kind != "log" || !slices.Contains(partitions, log.partitionName())) {
+			isLog := s.Kind == kindStrayLog && !r.keepsStrayLogs && (len(partitions) == 0 || slices.Contains(partitions, log.partitionName()))
+			if !isLog && (s.Kind != kindQuarantined || len(partitions) > 0) {
 				return false
 			}
 			return r.change(s.Path, "would be removed", dryRun, r.locked(func() (string, error) {

@@ -1,7 +1,6 @@
 package dircheck
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -47,7 +46,7 @@ func (r *Report) check(progress func(done, total int64)) error {
 		return err
 	}
 	r.Directory = dir
-	if r.path, err = findData(dir); err != nil {
+	if r.path, err = r.findData(dir); err != nil {
 		return err
 	}
 	for _, path := range slices.Compact([]string{dir, r.path}) {
@@ -63,13 +62,13 @@ func (r *Report) check(progress func(done, total int64)) error {
 	r.checkOwner()
 	r.checkMetadata()
 	r.checkLogs(progress)
-	r.listStrays()
+	r.listKept()
 	r.listUnverified()
 	return nil
 }
 
 // findData returns the directory with Weir's data: dir, or the one beside Kafka's data in it.
-func findData(dir string) (string, error) {
+func (r *Report) findData(dir string) (string, error) {
 	entries, err := os.ReadDir(dir)
 	if err != nil {
 		return "", err
@@ -84,6 +83,10 @@ func findData(dir string) (string, error) {
 		return "", fmt.Errorf("%s has only Apache Kafka's data: verify it with kafka-dump-log", dir)
 	}
 	if _, found, err := datadir.CheckOwner(vfs.ReadOnly, dir); found || err != nil {
+		return dir, nil
+	}
+	if slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return direntry.KindOf(e) == direntry.SetAsideData }) {
+		r.keepsStrayLogs = true // an interrupted move may have left some
 		return dir, nil
 	}
 	return "", fmt.Errorf("%s is not a log directory: it has no meta.properties, metadata or "+
@@ -141,14 +144,17 @@ func (r *Report) checkLogs(progress func(done, total int64)) {
 		return
 	}
 	repairs := checked.Repairs
-	r.Logs = len(checked.Logs)
 	for _, l := range checked.Logs {
+		if !direntry.IsLog(l.Name) && errors.Is(l.Err, fs.ErrPermission) {
+			continue // such as lost+found
+		}
+		r.Logs++
 		r.Bytes += l.Size
 		r.names = append(r.names, l.Name)
 		r.Damaged = append(r.Damaged, rangesOf(l.Name, l.Damage)...)
 		repairs = append(repairs, l.Repairs...)
 		for _, cut := range l.CutTails {
-			r.Strays = append(r.Strays, Stray{cut.Path, "cut tail", cut.Size})
+			r.addKept(cut.Path, kindCutTail)
 		}
 		if l.Err != nil {
 			r.addError(filepath.Join(r.path, l.Name), fmt.Errorf("not verified: %w", l.Err))
@@ -156,21 +162,6 @@ func (r *Report) checkLogs(progress func(done, total int64)) {
 	}
 	for _, repair := range repairs {
 		r.Repairs = append(r.Repairs, Note{repair.Path, repair.Action})
-	}
-}
-
-func (r *Report) listStrays() {
-	logs, err := wal.ListStrays(vfs.ReadOnly, r.path)
-	for _, l := range logs {
-		r.Strays = append(r.Strays, Stray{l.Path, "log", l.Size})
-	}
-	metadata := raft.StrayPath(datadir.MetadataPath(r.path))
-	size, sizeErr := wal.TreeSize(vfs.ReadOnly, metadata)
-	if size > 0 {
-		r.Strays = append(r.Strays, Stray{metadata, "metadata", size})
-	}
-	if err = cmp.Or(err, sizeErr); err != nil {
-		r.addError(r.path, err)
 	}
 }
 

@@ -20,7 +20,7 @@ type Report struct {
 	Errors []Note `json:"errors"`
 	// Repairs are the defects that the next start repairs without help.
 	Repairs []Note `json:"repairs"`
-	// Strays are directories with data that was set aside.
+	// Strays is the data that Weir keeps, but does not serve.
 	Strays []Stray `json:"strays"`
 	// NotVerified is data that Check does not read.
 	NotVerified []Note `json:"notVerified"`
@@ -32,6 +32,8 @@ type Report struct {
 	path  string            // has Weir's data: Directory, or a directory below Kafka's
 	image *controller.Image // nil unless the directory has intact metadata
 	names []string          // of the logs
+	// keepsStrayLogs is set if a stray log is unreadable, or if only set-aside cluster data identifies the directory.
+	keepsStrayLogs bool
 }
 
 // Intact reports whether everything that Check verifies could be read, and needs no operator.
@@ -63,11 +65,32 @@ type Note struct {
 	Text string `json:"text"`
 }
 
-// Stray is data that was set aside. Kind is "log", "cut tail" or "metadata".
+// Stray is data that Weir keeps, but does not serve. The Path of abandoned objects is a prefix of their keys.
 type Stray struct {
-	Path  string `json:"path"`
-	Kind  string `json:"kind"`
-	Bytes int64  `json:"bytes"`
+	Path   string `json:"path"`
+	Kind   string `json:"kind"`
+	Bytes  *int64 `json:"bytes"` // nil if unknown
+	Remark string `json:"remark,omitempty"`
+}
+
+// The values of Stray.Kind.
+const (
+	kindSetAside    = "set-aside cluster data"
+	kindStrayLog    = "log"
+	kindQuarantined = "metadata"
+	kindCutTail     = "cut tail"
+	kindAbandoned   = "abandoned objects"
+)
+
+// Name returns what messages and the manual call the data.
+func (s Stray) Name() string {
+	switch s.Kind {
+	case kindStrayLog:
+		return "stray log"
+	case kindQuarantined:
+		return "quarantined metadata"
+	}
+	return s.Kind
 }
 
 // Loss is what was given up in one log. See wal.Loss.
