@@ -25,10 +25,13 @@ func Check(t testing.TB, root string) {
 	}
 }
 
+// planted are the names under which tests put their own files into a data directory.
+var planted = []string{"filler", ".gitkeep", ".Trash-1000"}
+
 // Entry checks one entry of a data directory.
 func Entry(t testing.TB, dir string, e fs.DirEntry) {
 	t.Helper()
-	if direntry.KindOf(e) == direntry.Foreign {
+	if direntry.KindOf(e) == direntry.Foreign && !slices.Contains(planted, e.Name()) {
 		t.Errorf("%s has the unknown entry %s: add it to direntry.KindOf, and decide whether it belongs to the cluster", dir, e.Name())
 	}
 }
