@@ -75,6 +75,8 @@ func TestRedpandasVolume(t *testing.T) {
 		{besideRedpanda + "/meta.properties", fs.ErrPermission, besideRedpanda, ""},
 		{redpandaVolume + "/kafka/orders/0_1/0-1-v1.log", nil, besideRedpanda, "are not read"},
 		{redpandaVolume + "/pid.lock", fs.ErrPermission, ownVolume, "volume's owner"},
+		{"/data/kafka-data/orders.csv", nil, besideRedpanda, ""},
+		{"/data/wal-checkpoint", nil, ownVolume, "already has data"},
 		{"/data/meta.properties", nil, ownVolume, "already has data"},
 	} {
 		files := fstest.MapFS{c.file[1:]: {}}

@@ -66,7 +66,7 @@ func isVolumeFor(mount, dir string) bool {
 func withRedpandas(list func(string) ([]fs.DirEntry, error), writable func(string) error) (dir, warning string) {
 	own, err := list(ownVolume)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) || slices.ContainsFunc(own, func(e fs.DirEntry) bool {
-		return direntry.KindOf(e).BelongsToCluster() || direntry.KindOf(e) == direntry.SetAsideData
+		return e.Name() == direntry.MetaProperties || direntry.HasOwnData(e)
 	}) {
 		return ownVolume, fmt.Sprintf("the volume at %s is neither read nor written, because Weir already has data in %s: "+
 			"unless that is a named volume, stop the broker and move its contents to %s", redpandaVolume, ownVolume, besideRedpanda)

@@ -103,6 +103,8 @@ func KindOf(e fs.DirEntry) Kind {
 		return CutTail
 	case !e.IsDir() && (name == WriteProbe || isTemp && kindOfFixed(replaced) != Foreign):
 		return Temporary
+	case kindOfFixed(name) == Source && e.IsDir() && name != BranchCache: // users name directories kafka-data
+		return Foreign
 	}
 	return kindOfFixed(name)
 }
