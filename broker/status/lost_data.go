@@ -49,7 +49,7 @@ func (s *Cluster) addLostData(survey *Survey, meta *kmsg.MetadataResponse) {
 func (s *Cluster) lostDataNotes() []string {
 	notes := append(s.emptiedNote(false, "restarted empty"), s.emptiedNote(true, "continued from a shorter replica")...)
 	for _, id := range slices.Sorted(maps.Keys(s.SetAside)) {
-		notes = append(notes, fmt.Sprintf("Node %d has set data aside in %s.", id, strings.Join(s.SetAside[id], ", ")))
+		notes = append(notes, fmt.Sprintf("Node %d has set-aside cluster data in %s.", id, strings.Join(s.SetAside[id], ", ")))
 	}
 	if len(notes) > 0 {
 		notes = append(notes, "That was done by lost.data.policy=continue. To get the data back or free its space, "+

@@ -40,7 +40,7 @@ func TestLostDataNotes(t *testing.T) {
 	}}, &kmsg.MetadataResponse{Topics: []kmsg.MetadataResponseTopic{{Topic: new("orders"), TopicID: visible}}})
 	const want = `Partitions that restarted empty, most recently at 1970-01-01T01:00:00Z: 2 of orders, 1 of unlisted topics.
 Partitions that continued from a shorter replica, most recently at 1970-01-01T00:00:00Z: 1 of orders.
-Node 3 has set data aside in /a, /b.
+Node 3 has set-aside cluster data in /a, /b.
 That was done by`
 	if got := strings.Join(s.Notes(), "\n"); !strings.HasPrefix(got, want) {
 		t.Errorf("got\n%s\nwant\n%s", got, want)

@@ -248,8 +248,8 @@ func (s *Store) provenDeleted(topics []object.LostTopic) (deleted []object.LostT
 			continue
 		}
 		if unknown[t] = true; !s.unknown[t] {
-			s.log.Warn("tiered storage keeps the objects of a topic that is not in the metadata; remove them "+
-				"if the topic was deleted", "prefix", prefix)
+			s.log.Warn("tiered storage keeps abandoned objects of a topic that is not in the metadata; remove "+
+				"them if the topic was deleted", "prefix", prefix)
 		}
 	}
 	s.unknown = unknown

@@ -24,7 +24,7 @@ func TestCheckRemovesStrays(t *testing.T) {
 	wantCheck(t, []string{"--remove-strays", "--partition", "a-0", dir}, 0, strays[0]+": removed")
 	wantCheck(t, []string{"--remove-strays", dir}, 0, strays[1]+": removed", filepath.FromSlash(strays[2])+": removed")
 	if out := wantCheck(t, []string{dir}, 0, "logs: 3,"); strings.Contains(out, "Kept data") {
-		t.Errorf("stray data remains:\n%s", out)
+		t.Errorf("kept data remains:\n%s", out)
 	}
 }
 

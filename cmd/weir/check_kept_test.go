@@ -6,6 +6,8 @@ import (
 	"io/fs"
 	"log/slog"
 	"maps"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"runtime"
@@ -195,6 +197,15 @@ func TestCheckListsKeptData(t *testing.T) {
 			t.Errorf("with the wrong store, got %v", got)
 		}
 	}
+
+	denying := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusForbidden) }))
+	defer denying.Close()
+	bucket := slices.Clone(b.tiered[:2])
+	for _, set := range []string{"s3.bucket.name=b", "s3.region=r", "s3.endpoint.url=" + denying.URL,
+		"s3.path.style.access.enabled=true", "aws.access.key.id=a", "aws.secret.access.key=s"} {
+		bucket = append(bucket, "--set", "rsm.config.storage."+set)
+	}
+	wantCheck(t, append(bucket, b.dir), 1, "abandoned objects, unknown size", "cannot list the abandoned objects", denying.URL)
 
 	b.kept(0, append(b.tiered, "--remove-strays")...)
 	delete(want, "log")

@@ -46,7 +46,7 @@ func TestRecreate(t *testing.T) {
 		p.awaitCluster(firstBroker, 2, false)
 		p.up()
 		p.fill(firstBroker, 3)
-		p.wantStatus("kafka-1:19092", `Node 3 has set data aside in /var/lib/kafka/data/`)
+		p.wantStatus("kafka-1:19092", `Node 3 has set-aside cluster data in /var/lib/kafka/data/`)
 	})
 
 	t.Run("dedicated controllers", func(t *testing.T) {
@@ -70,7 +70,7 @@ func TestRecreate(t *testing.T) {
 		p.setVariable("KAFKA_NUM_PARTITIONS", "4", "controller-1", "controller-2", "controller-3")
 		p.up()
 		p.fill(firstBroker, 2)
-		p.wantStatus("broker-1:19092", `Node 4 has set data aside.*\nNode 5 has set data aside`)
+		p.wantStatus("broker-1:19092", `Node 4 has set-aside cluster data.*\nNode 5 has set-aside cluster data`)
 		p.useServices("third")
 		if now := p.process("broker-1") + p.process("broker-2"); now != brokers {
 			t.Errorf("the brokers have restarted:\n%s%s", brokers, now)
