@@ -18,6 +18,8 @@ import (
 
 	"github.com/hashicorp/memberlist"
 	"github.com/hashicorp/serf/serf"
+
+	"weir/internal/resolve"
 )
 
 // Member is a process of the cluster that Serf knows.
@@ -87,7 +89,8 @@ type Membership struct {
 	net    *transport
 	cancel context.CancelFunc
 	tasks  sync.WaitGroup
-	news   chan string // see announce
+	news   chan string    // see announce
+	dns    *resolve.Cache // only for resolveSeeds
 
 	mu    sync.RWMutex
 	alive map[int32][]Member // the processes that claim each id, the newest first; slices are never changed
@@ -319,13 +322,19 @@ func (m *Membership) joinMissing(ctx context.Context, aliases map[string]bool) {
 // resolveSeeds converts seeds to IP addresses. The library would otherwise use its own DNS client.
 // Lookups end with ctx.
 func (m *Membership) resolveSeeds(ctx context.Context, seeds []string) []string {
+	if m.dns == nil {
+		m.dns = resolve.New(ctx, m.cfg.Resolver.LookupIPAddr, slog.New(slog.DiscardHandler)) // the node logs the names
+	}
+	for _, seed := range seeds {
+		m.dns.IsKnown(seed) // starts the first lookups together
+	}
 	var out []string
 	for _, seed := range seeds {
 		host, port, err := net.SplitHostPort(seed)
 		if err != nil {
 			continue
 		}
-		ips, err := m.cfg.Resolver.LookupIPAddr(ctx, host)
+		ips, err := m.dns.Lookup(ctx, host)
 		if err != nil || len(ips) == 0 {
 			continue
 		}

@@ -9,7 +9,10 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
+
+	"weir/internal/resolve"
 )
 
 // plain implements Streams without a handshake.
@@ -173,6 +176,27 @@ func TestLookupEnds(t *testing.T) {
 	if got := m.resolveSeeds(t.Context(), []string{"127.0.0.1:1", "[::1]:2", "nonsense", "127.0.0.1:1"}); fmt.Sprint(got) != "[127.0.0.1:1 [::1]:2]" {
 		t.Errorf("%v", got)
 	}
+}
+
+func TestSilentSeedDoesNotDelayOthers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := &Membership{dns: resolve.New(t.Context(), func(ctx context.Context, host string) ([]net.IPAddr, error) {
+			if host != "c.test" {
+				<-ctx.Done()
+				return nil, ctx.Err()
+			}
+			return []net.IPAddr{{IP: net.IPv4(192, 0, 2, 3)}}, nil
+		}, slog.New(slog.DiscardHandler))}
+		began := time.Now()
+		for range 2 {
+			if got := m.resolveSeeds(t.Context(), []string{"a.test:1", "b.test:1", "c.test:1"}); fmt.Sprint(got) != "[192.0.2.3:1]" {
+				t.Errorf("%v", got)
+			}
+		}
+		if took := time.Since(began); took > time.Second {
+			t.Errorf("two rounds took %v of virtual time, want one short wait", took)
+		}
+	})
 }
 
 func TestMembersFindEachOtherAndNoticeALoss(t *testing.T) {

@@ -18,6 +18,7 @@ import (
 	"weir/broker/rpc"
 	"weir/config"
 	"weir/controller/raft"
+	"weir/internal/resolve"
 	"weir/membership/stream"
 	"weir/protocol"
 )
@@ -66,7 +67,10 @@ type Founding struct {
 func Find(ctx context.Context, c Config) (*Founding, error) {
 	s := c.Settings
 	f := &Founding{Settings: s, ClusterID: c.ClusterID, How: raft.Never}
-	seeds := SeedsOf(ctx, s, c.Endpoints)
+	seeds, err := awaitSeeds(ctx, &c)
+	if err != nil {
+		return nil, err
+	}
 	votes := s.HasRole("controller")
 	if c.HasMetadata {
 		if len(seeds.Others) == 0 && len(s.Voters()) < 2 {
@@ -176,8 +180,8 @@ func checkSingleServer(ctx context.Context, c *Config) error {
 	const key = "controller.quorum.bootstrap.servers"
 	s := c.Settings
 	servers := s.List(key)
-	if len(servers) == 0 || isOwnAddress(ctx, servers[0], c.Endpoints) || s.IsSet("process.roles") ||
-		s.IsSet("cluster.join") {
+	if len(servers) == 0 || s.IsSet("process.roles") || s.IsSet("cluster.join") ||
+		isOwnAddress(resolve.WithFullWait(ctx), servers[0], c.Endpoints) {
 		return nil
 	}
 	return &config.BadValue{
@@ -288,13 +292,9 @@ func MayFound(ctx context.Context, c *Config, others []string) bool {
 // cluster, because new nodes can be that majority. So with all, every address must lead to a
 // different node without a cluster.
 func awaitClusterless(ctx context.Context, c *Config, others []string, all bool) bool {
-	needed, which := (len(others)+1)/2+1, "most"
-	if all {
-		needed, which = len(others)+1, "all"
-	}
 	reported := time.Time{}
 	for {
-		clusterless := 1
+		clusterless, nodes := 1, len(others)+1
 		seen := map[protocol.UUID]bool{c.Incarnation: true}
 		lastErr := errors.New("fewer than half of the nodes are running")
 		for _, address := range others {
@@ -308,10 +308,16 @@ func awaitClusterless(ctx context.Context, c *Config, others []string, all bool)
 				lastErr = err
 			case all && seen[who.Incarnation]:
 				lastErr = fmt.Errorf("%s resolves to the same node as another address", address)
+			case who.Incarnation == c.Incarnation && who.Incarnation != protocol.UUID{}:
+				nodes-- // another name of this node, which DNS has resolved late
 			default:
 				seen[who.Incarnation] = true
 				clusterless++
 			}
+		}
+		needed, which := nodes/2+1, "most"
+		if all {
+			needed, which = nodes, "all"
 		}
 		if clusterless >= needed {
 			return true

@@ -2,47 +2,88 @@ package bootstrap
 
 import (
 	"context"
+	"fmt"
 	"net"
 	"os"
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 
 	"weir/config"
+	"weir/internal/resolve"
+	"weir/internal/steady"
 )
 
 // Seeds has the addresses of nodes in the settings cluster.join, controller.quorum.voters and
 // controller.quorum.bootstrap.servers.
 type Seeds struct {
 	All    []string
-	Others []string // without this node's own addresses
+	Others []string // without the addresses that are known to be this node's
 }
 
 // SeedsOf reads the seeds from the settings of a node with these endpoints.
 func SeedsOf(ctx context.Context, s *config.Static, endpoints []config.Listener) Seeds {
 	var out Seeds
 	out.All = append(out.All, s.List("cluster.join")...)
-	own := "" // in the list of voters, where it may be the address of a load balancer
+	// A voter's id says whose address it is, even if that is a load balancer's, so it needs no lookup.
+	voters := map[string]bool{} // whether the address is this node's
 	for _, v := range s.Voters() {
 		address := net.JoinHostPort(v.Host, strconv.Itoa(int(v.Port)))
 		out.All = append(out.All, address)
 		if v.ID == s.NodeID() && s.HasRole("controller") {
-			own = address
+			voters[address] = true
+		} else if v.ID != s.NodeID() && !voters[address] {
+			voters[address] = false
 		}
 	}
 	if s.IsSet("process.roles") {
 		out.All = append(out.All, s.List("controller.quorum.bootstrap.servers")...)
 	}
-	for _, address := range out.All {
-		if address != own && !isOwnAddress(ctx, address, endpoints) &&
-			!slices.Contains(out.Others, address) {
+	isOwn := make([]bool, len(out.All))
+	var lookups sync.WaitGroup
+	for i, address := range out.All {
+		var isVoter bool
+		if isOwn[i], isVoter = voters[address]; !isVoter {
+			lookups.Go(func() { isOwn[i] = isOwnAddress(ctx, address, endpoints) })
+		}
+	}
+	lookups.Wait()
+	for i, address := range out.All {
+		if !isOwn[i] && !slices.Contains(out.Others, address) {
 			out.Others = append(out.Others, address)
 		}
 	}
 	return out
 }
 
-// isOwnAddress reports whether this node listens on an address.
+// awaitSeeds is SeedsOf, but an empty node waits until DNS has responded about one other node, or has shown
+// that there is none. Until then it could reach no node anyway, and would take the silence for their absence, or
+// its own name for another node's.
+func awaitSeeds(ctx context.Context, c *Config) (Seeds, error) {
+	names := resolve.FromContext(ctx)
+	seeds := SeedsOf(ctx, c.Settings, c.Endpoints)
+	for names != nil {
+		// This also starts all lookups together, so that calls in a row do not wait for one after another.
+		known := slices.DeleteFunc(slices.Clone(seeds.Others), func(a string) bool { return !names.IsKnown(a) })
+		if len(seeds.Others) == 0 || c.HasMetadata || len(c.Join) > 0 {
+			break
+		}
+		if len(known) > 0 {
+			seeds = SeedsOf(ctx, c.Settings, c.Endpoints) // the response may be newer than seeds
+			if slices.ContainsFunc(known, func(a string) bool { return slices.Contains(seeds.Others, a) }) {
+				break
+			}
+		} else if steady.Sleep(ctx, joinPause/10) != nil {
+			return seeds, fmt.Errorf("no response from DNS about the nodes at %v (check the DNS server): %w", seeds.Others,
+				context.Cause(ctx))
+		}
+	}
+	return seeds, nil
+}
+
+// isOwnAddress reports whether this node is known to listen on an address. With a resolve.Cache in ctx, it does
+// not wait for a slow lookup, so false can become true.
 func isOwnAddress(ctx context.Context, address string, endpoints []config.Listener) bool {
 	host, text, err := net.SplitHostPort(address)
 	if err != nil {
@@ -80,6 +121,20 @@ func areOtherIPs(a, b string) bool {
 // lookupIP is replaced by tests.
 var lookupIP = net.DefaultResolver.LookupIP
 
+// addressesOf returns the known addresses of a host.
+func addressesOf(ctx context.Context, host string) (ips []net.IP) {
+	names := resolve.FromContext(ctx)
+	if names == nil {
+		ips, _ = lookupIP(ctx, "ip", host)
+		return ips
+	}
+	found, _ := names.Lookup(ctx, host)
+	for _, a := range found {
+		ips = append(ips, a.IP)
+	}
+	return ips
+}
+
 // isHostname reports whether an address begins with the host name of this machine.
 func isHostname(address string) bool {
 	name, err := os.Hostname()
@@ -93,12 +148,12 @@ func isLocal(ctx context.Context, host string) bool {
 	if name, err := os.Hostname(); err == nil && name == host || host == "localhost" {
 		return true
 	}
-	ips, err := lookupIP(ctx, "ip", host)
-	if err != nil {
+	ips := addressesOf(ctx, host)
+	if len(ips) == 0 {
 		return false
 	}
 	mine, _ := net.InterfaceAddrs()
-	return len(ips) > 0 && !slices.ContainsFunc(ips, func(ip net.IP) bool {
+	return !slices.ContainsFunc(ips, func(ip net.IP) bool {
 		return !ip.IsLoopback() && !slices.ContainsFunc(mine, func(a net.Addr) bool {
 			n, ok := a.(*net.IPNet)
 			return ok && n.IP.Equal(ip)

@@ -15,6 +15,7 @@ import (
 	"weir/broker/rpc"
 	"weir/controller"
 	"weir/controller/raft"
+	"weir/internal/resolve"
 	"weir/internal/steady"
 	"weir/internal/syserr"
 	"weir/membership/stream"
@@ -136,6 +137,7 @@ const RecoveryTimeout = 5 * time.Minute
 // AskRemains returns nil if no node with metadata is at an address. A process that accepts the
 // connection may be a survivor, so any later failure is an error.
 func AskRemains(ctx context.Context, calls *rpc.Calls, process protocol.UUID, address string, image bool) (*Remains, error) {
+	ctx = resolve.WithFullWait(ctx) // a slow lookup must not exclude a survivor
 	for attempt := 1; ; attempt++ {
 		var st statusResponse
 		err := calls.CallWithin(ctx, RecoveryTimeout, address, rpc.Status, statusQuestion{Remains: true, Image: image}, &st)
