@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"syscall"
 
 	"weir/config"
@@ -34,6 +35,7 @@ func Listen(
 		return nil, err
 	}
 	var all []*Listener
+	ownName := sync.OnceValue(func() string { return machineName(ctx, os.Hostname, net.DefaultResolver) })
 	ports := map[string]int32{} // by name, of listeners that asked for a free port
 	for _, e := range configured {
 		port := e.Port
@@ -64,7 +66,7 @@ func Listen(
 		}
 		switch e.AdvertisedHost {
 		case "", "0.0.0.0", "::": // controller listeners have the last two
-			e.AdvertisedHost = machineName(ctx, os.Hostname, net.DefaultResolver)
+			e.AdvertisedHost = ownName()
 		}
 		for _, nl := range sockets {
 			all = append(all, &Listener{nl, e})
