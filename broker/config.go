@@ -14,6 +14,7 @@ import (
 	"weir/config"
 	"weir/controller/raft"
 	"weir/internal/budget"
+	"weir/internal/resolve"
 	"weir/protocol"
 	"weir/wal/vfs"
 )
@@ -54,6 +55,7 @@ type Config struct {
 	MetadataFS vfs.FS
 
 	budget  *budget.Budget
+	lookup  resolve.Lookup // set with the default Dial
 	witness raft.Witness
 	catchUp time.Duration // how long requests wait for newer metadata
 }
@@ -82,6 +84,7 @@ func (c *Config) setDefaults() {
 		}
 	}
 	if c.Dial == nil {
+		c.lookup = net.DefaultResolver.LookupIPAddr
 		c.Dial = func(ctx context.Context, network, address string) (net.Conn, error) {
 			var d net.Dialer
 			return d.DialContext(ctx, network, address)
@@ -105,6 +108,6 @@ func nodeConfig(c Config) node.Config {
 		SchemaRegistry: c.SchemaRegistry, SchemaRegistryUser: c.SchemaRegistryUser, Now: c.Now, Rand: c.Rand,
 		Dial: c.Dial, Listen: c.Listen, ListenPacket: c.ListenPacket, FS: c.FS, MetadataFS: c.MetadataFS,
 		SchemaRegistryTransport: c.SchemaRegistryTransport, CatchUp: c.catchUp, Budget: c.budget, Witness: c.witness,
-		SchemaRegistryReport: c.SchemaRegistryReport,
+		SchemaRegistryReport: c.SchemaRegistryReport, Lookup: c.lookup,
 	}
 }

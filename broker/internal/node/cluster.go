@@ -23,6 +23,7 @@ import (
 	"weir/broker/status"
 	"weir/controller"
 	"weir/controller/raft"
+	"weir/internal/resolve"
 	"weir/protocol"
 )
 
@@ -92,8 +93,8 @@ func (cl *cluster) openCalls(logins *login.Logins) (err error) {
 		Endpoints:   cl.endpoints,
 		NodeID:      cl.nodeID,
 		Incarnation: cl.incarnation,
-		Dial:        cl.logins.Nodes(cl.cfg.Dial),
-		Connect:     cl.cfg.Dial,
+		Dial:        cl.logins.Nodes(cl.names.Dialer(cl.cfg.Dial)),
+		Connect:     cl.names.Dialer(cl.cfg.Dial),
 		Met:         cl.logins.Remember,
 		Redirected:  cl.logins.NoteRedirect,
 		Log:         cl.log,
@@ -204,7 +205,7 @@ func (cl *cluster) otherBrokers() *interbroker.Brokers {
 		Image: func() *controller.Image {
 			return cl.raft.Image()
 		},
-		Connect: cl.logins.Brokers(cl.cfg.Dial),
+		Connect: cl.logins.Brokers(cl.names.Dialer(cl.cfg.Dial)),
 		Stop:    cl.ctx,
 		Prober:  cl.prober,
 	}

@@ -17,6 +17,7 @@ import (
 	"weir/config"
 	"weir/controller/raft"
 	"weir/internal/budget"
+	"weir/internal/resolve"
 	"weir/protocol"
 	"weir/wal/vfs"
 )
@@ -35,6 +36,7 @@ type Config struct {
 	Now                     func() time.Time
 	Rand                    func(b []byte)
 	Dial                    func(ctx context.Context, network, address string) (net.Conn, error)
+	Lookup                  resolve.Lookup                                      // for the names of other nodes; nil if Dial has its own network
 	Listen                  func(network, address string) (net.Listener, error) // may be nil
 	ListenPacket            func(network, address string) (net.PacketConn, error)
 	FS, MetadataFS          vfs.FS

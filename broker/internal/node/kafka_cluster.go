@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"net"
 	"slices"
 	"strconv"
@@ -78,8 +79,12 @@ func (cl *cluster) agreeOnKafka(ctx context.Context) error {
 	x.own = kafkadata.ReportOf(cl.storage.kafka, &x.config)
 	noted := cl.cfg.Now()
 	for {
+		x.askNodes(ctx, cl.seeds())
+		// A late lookup can reveal that a seed is this node, which must not count twice.
 		seeds := cl.seeds()
-		x.askNodes(ctx, seeds)
+		maps.DeleteFunc(x.answers, func(address string, r *kafkadata.Report) bool {
+			return r.Node == x.own.Node && !slices.Contains(seeds, address)
+		})
 		done, err := x.decide(ctx, seeds)
 		if done || err != nil {
 			return err

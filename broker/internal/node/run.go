@@ -13,6 +13,7 @@ import (
 	"weir/config"
 	"weir/internal/audit"
 	"weir/internal/budget"
+	"weir/internal/resolve"
 	"weir/protocol"
 	"weir/protocol/release"
 )
@@ -33,6 +34,8 @@ type run struct {
 	endpoints   []config.Listener // nil if the node does not listen
 	zooKeeper   *meeting.Place    // nil without ZooKeeper
 
+	names *resolve.Cache // of other nodes; nil if cfg.Dial has its own network
+
 	tasks  tasks
 	ctx    context.Context // until stop
 	cancel context.CancelFunc
@@ -49,6 +52,9 @@ func newRun(cfg Config) *run {
 	}
 	r.audit = audit.New(r.loggers.Logger(logging.Audit))
 	r.ctx, r.cancel = context.WithCancel(context.Background())
+	if cfg.Lookup != nil {
+		r.names = resolve.New(r.ctx, cfg.Lookup, r.log)
+	}
 	r.failed, r.fail = context.WithCancelCause(context.Background())
 	return r
 }
@@ -71,9 +77,10 @@ func (r *run) background(f func(context.Context)) {
 	}()
 }
 
-// seeds returns the addresses of other nodes in the settings and in ZooKeeper.
+// seeds returns the addresses of other nodes in the settings and in ZooKeeper. They can include a name of this
+// node until DNS has responded.
 func (r *run) seeds() []string {
-	return slices.Concat(bootstrap.SeedsOf(r.ctx, r.settings, r.endpoints).Others,
+	return slices.Concat(bootstrap.SeedsOf(resolve.NewContext(r.ctx, r.names), r.settings, r.endpoints).Others,
 		r.cfg.Peers.otherAddresses(r.settings.String("node.id")), r.zooKeeper.Seeds())
 }
 
