@@ -31,11 +31,7 @@ func SeedsOf(ctx context.Context, s *config.Static, endpoints []config.Listener)
 	for _, v := range s.Voters() {
 		address := net.JoinHostPort(v.Host, strconv.Itoa(int(v.Port)))
 		out.All = append(out.All, address)
-		if v.ID == s.NodeID() && s.HasRole("controller") {
-			voters[address] = true
-		} else if v.ID != s.NodeID() && !voters[address] {
-			voters[address] = false
-		}
+		voters[address] = voters[address] || v.ID == s.NodeID() && s.HasRole("controller")
 	}
 	if s.IsSet("process.roles") {
 		out.All = append(out.All, s.List("controller.quorum.bootstrap.servers")...)
