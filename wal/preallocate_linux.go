@@ -25,7 +25,11 @@ func allocateBlocks(f *os.File, pos, n int64) {
 // freeBlocks keeps the time of the last write, which is the age of records without timestamps.
 func freeBlocks(f *os.File) {
 	info, err := f.Stat()
-	if err == nil && f.Truncate(info.Size()) == nil {
+	if err != nil || f.Truncate(info.Size()) != nil {
+		return
+	}
+	// A volume that was mounted since may have another file with this name.
+	if named, err := os.Stat(f.Name()); err == nil && os.SameFile(info, named) { // any error: Chtimes would fail too
 		_ = os.Chtimes(f.Name(), time.Time{}, info.ModTime())
 	}
 }

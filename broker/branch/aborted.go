@@ -30,7 +30,8 @@ const abortedSuffix = ".aborted"
 //
 // A transaction that goes on after the response ends with it, and is there again in the next group.
 type abortedTxns struct {
-	path string
+	files vfs.FS
+	path  string
 
 	mu     sync.Mutex
 	groups []abortedGroup // ordered by offset
@@ -51,9 +52,9 @@ const (
 
 // openAborted reads the file of a run, if there is one. It removes the records from the run's log
 // whose aborted transactions may have been in a damaged part of the file.
-func openAborted(path string, log *wal.Log) (*abortedTxns, error) {
-	x := &abortedTxns{path: path}
-	data, err := vfs.ReadFile(vfs.OS, path)
+func openAborted(files vfs.FS, path string, log *wal.Log) (*abortedTxns, error) {
+	x := &abortedTxns{files: files, path: path}
+	data, err := vfs.ReadFile(files, path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return x, nil
 	}
@@ -72,7 +73,7 @@ func openAborted(path string, log *wal.Log) (*abortedTxns, error) {
 	groups, size := parseAborted(data, log.End())
 	// The log lacks the records of the other groups, usually because the process was killed.
 	if size < len(data) {
-		if err := vfs.OS.Truncate(path, int64(size)); err != nil {
+		if err := files.Truncate(path, int64(size)); err != nil {
 			return nil, err
 		}
 	}
@@ -143,7 +144,7 @@ func (x *abortedTxns) insert(g abortedGroup) {
 // add stores a group. It must be durable before its records are in the log, because without it a
 // consumer would get records that were never committed.
 func (x *abortedTxns) add(g abortedGroup) error {
-	f, err := vfs.OS.OpenFile(x.path, os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o644)
+	f, err := x.files.OpenFile(x.path, os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o644)
 	if err != nil {
 		return err
 	}
@@ -155,7 +156,7 @@ func (x *abortedTxns) add(g abortedGroup) error {
 		return err
 	}
 	if len(x.groups) == 0 { // the file is new
-		if err := vfs.OS.SyncDir(filepath.Dir(x.path)); err != nil {
+		if err := x.files.SyncDir(filepath.Dir(x.path)); err != nil {
 			return err
 		}
 	}
@@ -198,8 +199,8 @@ func (x *abortedTxns) appendOverlapping(
 }
 
 // removeAborted removes the file of a run.
-func removeAborted(path string) error {
-	if err := vfs.OS.Remove(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
+func removeAborted(files vfs.FS, path string) error {
+	if err := files.Remove(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
 	return nil

@@ -92,7 +92,11 @@ func Open(c Config) (*Branch, error) {
 		}
 		b.topics[t.name] = t
 	}
-	deleted, err := deletions.Open(filepath.Join(c.Dir, deletionsFile))
+	var deleted *deletions.File
+	err := vfs.Direct(c.Files, vfs.Op{Kind: vfs.Rename, Path: c.Dir}, func() (err error) {
+		deleted, err = deletions.Open(filepath.Join(c.Dir, deletionsFile))
+		return err
+	})
 	if err != nil {
 		return nil, err
 	}

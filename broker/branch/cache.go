@@ -1,6 +1,7 @@
 package branch
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -11,12 +12,14 @@ import (
 
 	"weir/internal/budget"
 	"weir/wal"
+	"weir/wal/vfs"
 )
 
 // cache has the records that were fetched from the source, in runs: a run has records of a
 // partition without a gap between them. A run is an ordinary log, or shares a log with other small
 // runs (pack.go). The cache removes whole logs, the least recently read log first.
 type cache struct {
+	files    vfs.FS
 	dir      *wal.Dir
 	limit    int64 // in bytes
 	runBytes int64 // the size from which a log is full
@@ -57,6 +60,7 @@ func openCache(c Config) (*cache, error) {
 		return nil, fmt.Errorf("branch cache: %w", err)
 	}
 	return &cache{
+		files:    cmp.Or(c.Files, vfs.OS),
 		dir:      dir,
 		limit:    c.CacheBytes,
 		runBytes: min(max(c.CacheBytes/runsInCache, minRunBytes), maxRunBytes),
@@ -135,7 +139,7 @@ func (c *cache) leastRead() *cachedLog {
 
 // remove deletes the files of a log.
 func (c *cache) remove(l *cachedLog) {
-	err := errors.Join(c.dir.Remove(l.name), removeAborted(c.abortedPath(l.name)))
+	err := errors.Join(c.dir.Remove(l.name), removeAborted(c.files, c.abortedPath(l.name)))
 	if err != nil && !errors.Is(err, wal.ErrClosed) {
 		c.log.Warn("could not remove records from the cache", "name", l.name, "error", err)
 	}

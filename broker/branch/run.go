@@ -47,7 +47,7 @@ func (p *part) openRun(start int64) (*run, error) {
 	}
 	r := &run{cachedLog: l, part: p, start: start}
 	l.drop = func() { p.drop(r) }
-	if r.aborted, err = openAborted(c.abortedPath(r.name), r.log); err != nil {
+	if r.aborted, err = openAborted(c.files, c.abortedPath(r.name), r.log); err != nil {
 		return nil, err
 	}
 	r.next = max(start, min(r.log.End(), p.end))

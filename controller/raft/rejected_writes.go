@@ -90,6 +90,10 @@ func (n *Node) probeLog() error {
 	path := filepath.Join(n.cfg.Dir, probeName)
 	n.full.probing.Lock()
 	defer n.full.probing.Unlock()
+	// The file system takes a direct write for an append to an open file, and so does not check the path.
+	if _, err := n.log.disk.files().ReadDir(n.cfg.Dir); err != nil {
+		return err
+	}
 	return n.log.disk.direct(vfs.Write, path, func() error {
 		return errors.Join(os.WriteFile(path, make([]byte, configurationSpace), vfs.PrivateFile), os.Remove(path))
 	})

@@ -13,8 +13,16 @@ type Gate interface {
 }
 
 // Direct runs change, which bypasses fsys. change must neither use fsys nor wait for anything but
-// the disk.
+// the disk. If fsys has a method CheckPath(string) error, that can prevent any change but an append,
+// which goes to a file that is open already.
 func Direct(fsys FS, op Op, change func() error) error {
+	if op.Kind != Write {
+		if guard, ok := fsys.(interface{ CheckPath(name string) error }); ok {
+			if err := guard.CheckPath(op.Path); err != nil {
+				return err
+			}
+		}
+	}
 	if gate, ok := fsys.(Gate); ok {
 		if err := gate.Enter(op); err != nil {
 			return err

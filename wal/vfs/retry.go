@@ -26,10 +26,13 @@ func retryWhile(isTransient func(error) bool, change func() error) error {
 }
 
 // TryRename is like fsys.Rename, but does not wait for a file that is in use. It is for callers
-// that have another way, and hold a lock.
+// that have another way, and hold a lock. An FS that wraps another passes it on with a method TryRename.
 func TryRename(fsys FS, from, to string) error {
 	if impatient, ok := fsys.(interface{ tryRename(from, to string) error }); ok {
 		return impatient.tryRename(from, to)
+	}
+	if wrapper, ok := fsys.(interface{ TryRename(from, to string) error }); ok {
+		return wrapper.TryRename(from, to)
 	}
 	return fsys.Rename(from, to)
 }

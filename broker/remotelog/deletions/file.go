@@ -2,6 +2,7 @@ package deletions
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"hash/crc32"
@@ -91,6 +92,10 @@ func (x *File) Clear() error {
 	info, err := vfs.OS.Stat(x.path)
 	if err != nil || info.Size() == 0 {
 		return err
+	}
+	// Windows can truncate the file only by its name, which a volume that was mounted since may have too.
+	if own, err := x.file.Stat(); err != nil || !os.SameFile(own, info) {
+		return cmp.Or(err, fmt.Errorf("%s was replaced while it was open", x.path))
 	}
 	if err := vfs.OS.Truncate(x.path, 0); err != nil {
 		return err
