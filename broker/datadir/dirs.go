@@ -78,10 +78,15 @@ func Inspect(c Config) (*Dirs, error) {
 	if err := d.findKafka(); err != nil {
 		return nil, err
 	}
+	var paths []string
 	for _, x := range d.all {
 		if err := d.checkOwner(x); err != nil {
 			return nil, err
 		}
+		paths = append(paths, x.path)
+	}
+	if err := readStamps(c.FS, paths).check(); err != nil {
+		return d, err
 	}
 	return d, d.checkTogether()
 }
@@ -199,7 +204,7 @@ func (d *Dirs) checkTogether() error {
 			"cluster's logs: restore the metadata, set cluster.join to another node of the cluster, run "+
 			`"weir cluster recover", or remove the logs`,
 			d.metadata.path, x.path),
-			remedy.Advice("If the metadata is on another volume, mount that again."),
+			remedy.Advice("If the metadata is on another volume, stop this node, and mount that again."),
 			remedy.Recover{When: "To keep the records of the topics that you add to WEIR_RECOVER as --adopt TOPIC"}, remedy.StartEmpty)
 	}
 	return nil

@@ -61,7 +61,7 @@ func (d *Dirs) Recovered(clusterID string) error {
 			continue
 		}
 		if d.cfg.ChangesCluster {
-			if err := writeOwner(d.cfg.FS, x.path, owner{clusterID, d.nodeID, x.id}); err != nil {
+			if err := writeOwner(d.cfg.FS, x.path, owner{ClusterID: clusterID, NodeID: d.nodeID, DirectoryID: x.id}); err != nil {
 				return err
 			}
 		}
@@ -74,7 +74,8 @@ func (d *Dirs) Recovered(clusterID string) error {
 }
 
 // KeepMarks returns a function that saves an image's mark without waiting for a disk. Its calls must be
-// sequential. start runs a goroutine for each directory, which ends with ctx.
+// sequential. start runs a goroutine for each directory, which ends with ctx. The images must be committed, and
+// have the directories' marks. The first one also stamps the directories with its origin.
 func (d *Dirs) KeepMarks(ctx context.Context, start func(func())) (save func(*controller.Image)) {
 	var queues []chan *controller.Image
 	for _, x := range d.all {
@@ -84,7 +85,12 @@ func (d *Dirs) KeepMarks(ctx context.Context, start func(func())) (save func(*co
 			start(func() { d.writeMarks(ctx, x.path, queue) })
 		}
 	}
+	isStamped := false
 	return func(img *controller.Image) {
+		if !isStamped && img.ClusterID != "" {
+			isStamped = true
+			start(func() { d.stamp(img.Origin()) })
+		}
 		for _, queue := range queues {
 			select {
 			case <-queue:

@@ -8,13 +8,14 @@ import (
 	"strconv"
 
 	"weir/config"
+	"weir/controller"
 	"weir/internal/remedy"
 	"weir/protocol"
 	"weir/wal/vfs"
 )
 
 // ownerName is the file that names the owner of a directory. The name and the keys of the file are
-// Kafka's.
+// Kafka's, except for originKey.
 const ownerName = "meta.properties"
 
 // owner is the content of meta.properties, version 1.
@@ -22,6 +23,7 @@ type owner struct {
 	ClusterID   string
 	NodeID      int32
 	DirectoryID protocol.UUID
+	Origin      controller.Origin // zero if unknown
 }
 
 // readOwner reads a directory's meta.properties. ok is false if the file does not exist.
@@ -51,6 +53,7 @@ func readOwner(f vfs.FS, dir string) (o owner, ok bool, err error) {
 	if o.DirectoryID, err = protocol.ParseUUID(src.Values["directory.id"]); err != nil {
 		return o, false, damagedOwner(fmt.Errorf("%s: directory.id: %w", ownerName, err))
 	}
+	o.Origin = parseStamp(src.Values[originKey])
 	return o, true, nil
 }
 
@@ -73,7 +76,7 @@ func isSameCluster(a, b string) bool {
 // writeOwner writes a directory's meta.properties durably.
 func writeOwner(f vfs.FS, dir string, o owner) error {
 	text := fmt.Sprintf("version=1\ncluster.id=%s\nnode.id=%d\ndirectory.id=%s\n", o.ClusterID,
-		o.NodeID, o.DirectoryID)
+		o.NodeID, o.DirectoryID) + stampLine(o.Origin)
 	return vfs.ReplaceFile(f, filepath.Join(dir, ownerName), []byte(text), 0o644)
 }
 
