@@ -6,6 +6,7 @@ import (
 	"errors"
 	"sync"
 
+	"weir/broker/internal/dirguard"
 	"weir/broker/internal/lineage"
 	"weir/broker/internal/node"
 	"weir/broker/internal/supervisor"
@@ -122,7 +123,9 @@ func rejoin(b *Broker, n *node.Node, cfg Config, departure *lineage.Departure) e
 	}
 	b.stopRejoin = func() { cancel(); <-done }
 	b.mu.Unlock()
-	if err := n.Close(); err != nil {
+	if err := n.Close(); errors.Is(err, dirguard.ErrReplaced) {
+		return err // the departure does not apply to that directory
+	} else if err != nil {
 		n.Log().Warn("error during shutdown", "error", err.Error())
 	}
 	err := b.startAfter(ctx, cfg, departure)

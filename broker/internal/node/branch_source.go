@@ -14,6 +14,7 @@ import (
 	"weir/internal/remedy"
 	"weir/security"
 	"weir/security/connect"
+	"weir/wal/vfs"
 )
 
 // branchSource is the cluster whose topics a branch shows, and what the settings say about it.
@@ -80,10 +81,12 @@ func (s *branchSource) replacePoint(ctx context.Context, dir string) (*branch.Po
 	if err != nil {
 		return nil, err
 	}
-	if err := branch.Discard(dir); err != nil {
-		return nil, err
-	}
-	return p, p.Save(dir)
+	return p, vfs.Direct(s.run.cfg.FS, vfs.Op{Kind: vfs.Create, Path: dir}, func() error {
+		if err := branch.Discard(dir); err != nil {
+			return err
+		}
+		return p.Save(dir)
+	})
 }
 
 // readPoint reads from the source what the branch shows.

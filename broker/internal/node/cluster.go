@@ -177,7 +177,7 @@ func (cl *cluster) discover(ctx context.Context) (*bootstrap.Founding, error) {
 	if cl.discoversInZooKeeper() {
 		c.Meet = cl.zooKeeper.Meet
 	}
-	f, err := find(ctx, c)
+	f, err := find(resolve.NewContext(ctx, cl.names), c)
 	if err != nil {
 		return nil, err
 	}

@@ -1,9 +1,12 @@
 package node
 
 import (
+	"cmp"
 	"context"
+	"errors"
 
 	"weir/broker/bootstrap"
+	"weir/broker/internal/dirguard"
 	"weir/controller"
 )
 
@@ -20,12 +23,22 @@ type startup struct {
 
 // Start starts a node and returns when it serves clients. ctx only limits the start.
 func Start(ctx context.Context, cfg Config) (_ *Node, err error) {
+	ctx, abort := context.WithCancelCause(ctx)
+	defer abort(nil)
 	s := &startup{Node: newNode(cfg), unlimited: ctx, endTimeout: func() {}}
+	s.storage.starts = true
+	s.guard.Watch()
+	defer context.AfterFunc(s.failed, func() {
+		if err := s.Fault(); errors.Is(err, dirguard.ErrReplaced) { // a start can wait for other nodes without a limit
+			abort(err)
+		}
+	})()
 	defer func() {
 		s.endTimeout()
 		if err != nil {
 			s.fail(err)
 			_ = s.stop() // the start's error says more
+			err = cmp.Or(s.guard.Err(), err)
 		}
 	}()
 	if err := s.inspect(); err != nil {
