@@ -9,6 +9,7 @@ import (
 	"weir/broker/internal/lineage"
 	"weir/broker/rpc"
 	"weir/controller"
+	"weir/internal/remedy"
 	"weir/internal/steady"
 )
 
@@ -29,11 +30,18 @@ func (st *storage) setDataAside() error {
 				"Nothing was deleted: see docs/lost-data.md", "reason", d.Evidence, "path", path)
 		}
 	}
-	if err != nil {
+	if st.starts && err == nil {
+		var path string
+		if path, err = st.aside().Reunite(st.cfg.Now()); path != "" && err == nil {
+			st.log.Warn("a directory of an earlier cluster has returned, so this node has set its data aside, and has taken "+
+				"that cluster's data back (lost.data.policy=continue). Nothing was deleted: see docs/lost-data.md", "path", path)
+		}
+	}
+	if err != nil && remedy.Of(err) == nil {
 		return fmt.Errorf("cannot set this node's data aside: %w. Nothing was deleted: make all of its directories writable, "+
 			"with some free space, or start it on empty ones", err)
 	}
-	return nil
+	return err
 }
 
 // checkKeptData ends the run of an empty node that has joined a cluster whose data it has set aside. Its broker

@@ -30,6 +30,7 @@ type storage struct {
 	kafka      *kafkadata.Data // what readDirs has found of Kafka's data, or nil
 	source     stateSource     // never nil
 
+	starts         bool // the node is to run, which a command on its files does not
 	recovers       bool // logs without metadata are accepted
 	changesCluster bool // a recovery gives the directories a new cluster id
 }
