@@ -161,7 +161,7 @@ func (im *Imbalance) Notes(flags string) (notes []string) {
 			"an earlier version, upgrade it.", id)
 	}
 	for _, dir := range im.BadDirs {
-		add("Log directory %s. Free some space, or repair the disk and restart the broker. It may have the only "+
+		add("Log directory %s. Free some space, or stop the broker, repair the disk and start it again. It may have the only "+
 			"complete copy of a partition, so keep its files if you replace it.", dir)
 	}
 	for _, id := range im.NoRack {

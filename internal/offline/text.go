@@ -46,10 +46,10 @@ func (d Diagnosis) Remedies() (all []string) {
 		all = append(all, "Restart "+brokers(d.Down)+".")
 	}
 	if len(d.Failed) > 0 {
-		all = append(all, "Free space on "+brokers(d.Failed)+", or repair the disk and restart the broker.")
+		all = append(all, "Free space on "+brokers(d.Failed)+", or stop the broker, repair the disk and start the broker again.")
 	}
 	if ids := without(d.WithoutDir, d.Failed); len(ids) > 0 {
-		all = append(all, "To keep the records, put the old volume or disk back, and restart "+brokers(ids)+".", d.policyRemedy())
+		all = append(all, "To keep the records, stop "+brokers(ids)+", put the old volume or disk back, and start "+brokers(ids)+" again.", d.policyRemedy())
 	}
 	if len(all) == 0 {
 		all = append(all, "Wait a moment if a topic is new or a broker has just started.")

@@ -18,7 +18,7 @@ func TestText(t *testing.T) {
 	}{
 		{diagnose(both, nil), "brokers 1, 2 are offline.\nRestart brokers 1, 2.", "policy"},
 		{diagnose(both, one), "broker 2 is offline; broker 1 has returned on a new log directory, or cannot use its old one.\nRestart broker 2.", "Wait"},
-		{diagnose(one, both), "back, and restart broker 1.", "broker 2"},
+		{diagnose(one, both), "back, and start broker 1 again.", "broker 2"},
 		{diagnose(nil, both), "none is known to have all records", "policy"},
 		{Diagnosis{WithoutDir: both, Replaced: both}, "brokers 1, 2 have returned on new log directories.", "cannot use"},
 		{Diagnosis{WithoutDir: one, Failed: one}, "records: broker 1 has a failed or full log directory.\nFree space", "policy"},

@@ -27,11 +27,11 @@ func (e *ReplacedError) Error() string {
 		leave = "start this node on empty directories; it cannot set its data aside, because " + e.Obstacle
 	}
 	return "this node's data belongs to another cluster than its peers' data: " + e.Evidence + ". Nothing was deleted. " +
-		"If a disk is not mounted, mount it. To join the peers without this node's records, " + leave +
+		"If a disk is not mounted, stop its node, and mount it. To join the peers without this node's records, " + leave +
 		`. To keep the records, use "weir cluster recover" (docs/lost-data.md)`
 }
 
-const mountOldVolumes = remedy.Advice("If the emptied nodes' old volumes still exist, mount them again, and run docker compose up -d.")
+const mountOldVolumes = remedy.Advice("If the emptied nodes' old volumes still exist, stop those nodes, mount the volumes again, and run docker compose up -d.")
 
 // Remedies implements remedy.Error.
 func (e *ReplacedError) Remedies() []remedy.Remedy {
@@ -52,7 +52,7 @@ type LostQuorumError struct {
 
 func (e *LostQuorumError) Error() string {
 	return fmt.Sprintf("the cluster has no quorum: voters %v have returned without their data, and node %d still has the metadata. "+
-		`If their disks are not mounted, mount them. If they have lost only metadata.log.dir, recover with all nodes (docs/backup.md). `+
+		`If their disks are not mounted, stop those nodes, and mount the disks. If they have lost only metadata.log.dir, recover with all nodes (docs/backup.md). `+
 		`Otherwise stop them and node %[2]d, run "weir cluster recover" on node %[2]d, `+
 		"and start it before them; that keeps its records. Or start all nodes on empty directories (docs/lost-data.md)", e.Emptied, e.Survivor)
 }

@@ -81,10 +81,10 @@ func (cl *cluster) explainLostMetadata(err error) error {
 	if !cl.storage.dirs.LostDisk() || remedy.Of(err) != nil {
 		return err
 	}
-	return remedy.With(fmt.Errorf("%w. This node has logs of cluster %s, but %s contains no metadata: mount its disk, start the nodes "+
-		`that have the metadata, run "weir cluster recover" with all nodes (docs/backup.md), or empty this node's directories, `+
+	return remedy.With(fmt.Errorf("%w. This node has logs of cluster %s, but %s contains no metadata: stop the node and mount its disk, "+
+		`start the nodes that have the metadata, run "weir cluster recover" with all nodes (docs/backup.md), or empty this node's directories, `+
 		"which deletes its records", err, cl.clusterID, cl.storage.dirs.MetadataDir()),
-		remedy.Advice("If the metadata is on another volume, mount that again. If other nodes have it, start them, and read their logs."),
+		remedy.Advice("If the metadata is on another volume, stop this node, and mount that again. If other nodes have it, start them, and read their logs."),
 		remedy.Advice("If emptied controllers have bootstrapped a cluster with another id, first give them new volumes and CLUSTER_ID="+
 			cl.clusterID+", and run docker compose up -d."),
 		remedy.Recover{When: "If no node has the metadata, to keep the topics that you add to the last WEIR_RECOVER as --adopt TOPIC"},
