@@ -14,6 +14,7 @@ import (
 	"weir/broker/remotelog/deletions"
 	"weir/broker/source"
 	"weir/internal/budget"
+	"weir/internal/direntry"
 	"weir/internal/steady"
 	"weir/protocol"
 	"weir/wal/vfs"
@@ -71,8 +72,8 @@ type topic struct {
 }
 
 const (
-	cacheDir      = "branch-cache"
-	deletionsFile = "branch-deletions"
+	cacheDir      = direntry.BranchCache
+	deletionsFile = direntry.BranchDeletions
 )
 
 // Open opens a branch with the records that it has fetched before. It does not wait for the source.

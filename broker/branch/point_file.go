@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 
+	"weir/internal/direntry"
 	"weir/protocol"
 	"weir/wal/vfs"
 )
@@ -17,7 +18,7 @@ import (
 const pointHeader = "weir branch point, version 1, CRC-32C %08x\n"
 
 // PointFile is the name of the file in the data directory of a branch.
-const PointFile = "branch-point"
+const PointFile = direntry.BranchPoint
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 

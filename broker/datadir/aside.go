@@ -13,6 +13,7 @@ import (
 
 	"weir/config"
 	"weir/controller"
+	"weir/internal/direntry"
 	"weir/wal/vfs"
 )
 
@@ -24,7 +25,7 @@ import (
 //     So it never runs with a part of a cluster's files, or with the files of two.
 //  3. A directory's files are never set aside under the name of another cluster than that of its stamp.
 const (
-	asideName = "set-aside"
+	asideName = direntry.SetAside
 	planName  = "unfinished.json" // below asideName in metadata.log.dir
 )
 
@@ -192,7 +193,7 @@ func (a Aside) locked(change func() error) error {
 		if err := a.FS.MkdirAll(filepath.Join(dir, asideName), 0o755); err != nil {
 			return err
 		}
-		lock, err := a.FS.Lock(filepath.Join(dir, ".lock"))
+		lock, err := a.FS.Lock(filepath.Join(dir, direntry.Lock))
 		if err != nil {
 			return err
 		}
@@ -254,7 +255,7 @@ func (a Aside) moveFiles(from, to, top string) error {
 		return err
 	}
 	for _, e := range entries {
-		if !isOfCluster(e) {
+		if !direntry.KindOf(e).BelongsToCluster() {
 			continue
 		}
 		source, target := filepath.Join(from, e.Name()), filepath.Join(to, e.Name())

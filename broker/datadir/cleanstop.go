@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 
 	"weir/broker/partition"
+	"weir/internal/direntry"
 	"weir/protocol"
 	"weir/wal/vfs"
 )
@@ -14,7 +15,7 @@ import (
 // synced when the broker stopped. The name and the keys of the file are Kafka's. It contains the
 // epoch of the broker's registration at that time. After a later registration, the file has no
 // meaning, so a start need not remove it.
-const CleanStopName = ".kafka_cleanshutdown"
+const CleanStopName = direntry.CleanShutdown
 
 type cleanStop struct {
 	Version int   `json:"version"`

@@ -14,6 +14,7 @@ import (
 	"weir/broker/partition"
 	"weir/broker/replica"
 	"weir/config"
+	"weir/internal/direntry"
 	"weir/internal/remedy"
 	"weir/protocol"
 	"weir/wal"
@@ -21,7 +22,7 @@ import (
 )
 
 // metadataName is the directory, below metadata.log.dir, that holds the metadata.
-const metadataName = "__cluster_metadata"
+const metadataName = direntry.Metadata
 
 // Config has the settings and dependencies of Inspect.
 type Config struct {
@@ -348,7 +349,7 @@ func (d *Dirs) openMetadata() error {
 	}
 	d.shareWithKafka(x, filepath.Dir(x.path))
 	var err error
-	if x.lock, err = d.cfg.FS.Lock(filepath.Join(x.path, ".lock")); err != nil {
+	if x.lock, err = d.cfg.FS.Lock(filepath.Join(x.path, direntry.Lock)); err != nil {
 		return err
 	}
 	return d.claim(x)

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 
 	"weir/config"
+	"weir/internal/direntry"
 	"weir/internal/remedy"
 	"weir/protocol"
 	"weir/wal/vfs"
@@ -17,7 +18,7 @@ import (
 // bootstrapName is the file with the first records of a new cluster. kafka-storage writes it into
 // metadata.log.dir. It is a checksum (CRC-32C, big-endian) and a batch as package controller
 // encodes it.
-const bootstrapName = "bootstrap.records"
+const bootstrapName = direntry.BootstrapRecords
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 

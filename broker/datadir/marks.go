@@ -10,13 +10,14 @@ import (
 	"slices"
 
 	"weir/controller"
+	"weir/internal/direntry"
 	"weir/wal/vfs"
 )
 
 // markName is the file with the newest metadata that a data directory has been used with: a checksum (CRC-32C)
 // and a storedMark, big-endian. It is overwritten in place, so that a full disk accepts it, and is synced
 // only once per term: an older or unreadable mark proves less, but nothing wrong.
-const markName = ".weir_history"
+const markName = direntry.History
 
 type storedMark struct {
 	controller.Mark

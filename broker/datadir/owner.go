@@ -9,6 +9,7 @@ import (
 
 	"weir/config"
 	"weir/controller"
+	"weir/internal/direntry"
 	"weir/internal/remedy"
 	"weir/protocol"
 	"weir/wal/vfs"
@@ -16,7 +17,7 @@ import (
 
 // ownerName is the file that names the owner of a directory. The name and the keys of the file are
 // Kafka's, except for originKey.
-const ownerName = "meta.properties"
+const ownerName = direntry.MetaProperties
 
 // owner is the content of meta.properties, version 1.
 type owner struct {

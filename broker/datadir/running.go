@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 
 	"weir/broker/partition"
+	"weir/internal/direntry"
 	"weir/protocol"
 	"weir/wal/vfs"
 )
@@ -18,7 +19,7 @@ import (
 // loses records. So the next start counts as one after a clean stop if the file system has stayed
 // mounted since then. In Kafka, it counts as a start after a power failure. Neither file vouches
 // for the contents of a log: see replica.Manager.Incomplete.
-const runningName = ".weir_running"
+const runningName = direntry.Running
 
 type running struct {
 	Version int    `json:"version"`

@@ -116,7 +116,7 @@ func (r *Registration) Start(ctx context.Context) (err error) {
 	}
 	// The epoch is the offset of the registration in the metadata. Wait for that offset, because an
 	// earlier image may be as old as the last snapshot. With such an image, the replica manager
-	// would set aside logs of topics that are not in the image yet, and remove those whose
+	// would make stray logs of topics that are not in the image yet, and remove those whose
 	// partitions were on another broker at that time.
 	if err := r.cfg.Node.WaitImage(ctx, r.epoch); err != nil {
 		return fmt.Errorf("broker %d has not received the metadata up to its registration: %w",

@@ -13,6 +13,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"weir/internal/direntry"
 	"weir/internal/remedy"
 	"weir/internal/steady"
 	"weir/wal/vfs"
@@ -134,7 +135,7 @@ func (g *Guard) hold(d *dir) error {
 	if err != nil {
 		return nil // any error: the operation reports it
 	}
-	_, err = os.Stat(filepath.Join(d.path, "meta.properties"))
+	_, err = os.Stat(filepath.Join(d.path, direntry.MetaProperties))
 	d.mu.Lock()
 	isFirst, isForeign := d.held == nil && g.open.Err() == nil, d.wasMissing && err == nil
 	if isFirst {
