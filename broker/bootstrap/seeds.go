@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"time"
 
 	"weir/config"
 	"weir/internal/resolve"
@@ -53,29 +54,37 @@ func SeedsOf(ctx context.Context, s *config.Static, endpoints []config.Listener)
 	return out
 }
 
-// awaitSeeds is SeedsOf, but an empty node waits until DNS has responded about one other node, or has shown
-// that there is none. Until then it could reach no node anyway, and would take the silence for their absence, or
-// its own name for another node's.
+// dnsGrace outlasts a resolver's first retry, which follows a lost packet after 5 s.
+const dnsGrace = 7 * time.Second
+
+// awaitSeeds is SeedsOf, but an empty node does not take DNS's silence for the absence of a node, or its own name
+// for another node's. It waits until one other node is known. A node that could bootstrap a second cluster beside
+// that of an unresolved node also waits for all names, up to dnsGrace, unless it finds a member of a cluster.
 func awaitSeeds(ctx context.Context, c *Config) (Seeds, error) {
-	names := resolve.FromContext(ctx)
-	seeds := SeedsOf(ctx, c.Settings, c.Endpoints)
-	for names != nil {
+	names, began := resolve.FromContext(ctx), time.Now()
+	mayBootstrap := c.Settings.HasRole("controller") && !c.Settings.IsSet("cluster.join")
+	isMember := func(address string) bool {
+		who, _ := c.Calls.WhoIs(ctx, address) // any error: there is no cluster id
+		return who.Cluster != ""
+	}
+	for {
+		seeds := SeedsOf(ctx, c.Settings, c.Endpoints)
 		// This also starts all lookups together, so that calls in a row do not wait for one after another.
 		known := slices.DeleteFunc(slices.Clone(seeds.Others), func(a string) bool { return !names.IsKnown(a) })
-		if len(seeds.Others) == 0 || c.HasMetadata || len(c.Join) > 0 {
-			break
+		if names == nil || len(seeds.Others) == 0 || c.HasMetadata || len(c.Join) > 0 {
+			return seeds, nil
 		}
-		if len(known) > 0 {
-			seeds = SeedsOf(ctx, c.Settings, c.Endpoints) // the response may be newer than seeds
+		if len(known) == len(seeds.Others) ||
+			len(known) > 0 && (!mayBootstrap || time.Since(began) >= dnsGrace || slices.ContainsFunc(known, isMember)) {
+			seeds = SeedsOf(ctx, c.Settings, c.Endpoints) // a response may be newer than seeds
 			if slices.ContainsFunc(known, func(a string) bool { return slices.Contains(seeds.Others, a) }) {
-				break
+				return seeds, nil
 			}
-		} else if steady.Sleep(ctx, joinPause/10) != nil {
+		} else if steady.Sleep(ctx, min(time.Since(began)+time.Millisecond, joinPause)) != nil {
 			return seeds, fmt.Errorf("no response from DNS about the nodes at %v (check the DNS server): %w", seeds.Others,
 				context.Cause(ctx))
 		}
 	}
-	return seeds, nil
 }
 
 // isOwnAddress reports whether this node is known to listen on an address. With a resolve.Cache in ctx, it does

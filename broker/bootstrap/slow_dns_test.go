@@ -45,6 +45,7 @@ func TestVotersNeedNoLookup(t *testing.T) {
 func TestSlowDNS(t *testing.T) {
 	const (
 		own, other = "127.0.0.1", "198.51.100.2"
+		member     = "198.51.100.4" // of a cluster
 		slow       = 3 * time.Second
 		never      = time.Minute
 		three      = "a.test:9093,b.test:9093,c.test:9093"
@@ -58,10 +59,13 @@ func TestSlowDNS(t *testing.T) {
 		zone          map[string]record // DNS is silent about other names
 		within        time.Duration     // until it bootstraps
 	}{
-		{"one of three is silent", three, map[string]record{"a.test": {own, 0}, "b.test": {other, 0}}, 2 * time.Second},
+		{"one of three is silent", three, map[string]record{"a.test": {own, 0}, "b.test": {other, 0}}, dnsGrace + time.Second},
 		{"two of five are silent", three + ",d.test:9093,e.test:9093",
-			map[string]record{"a.test": {own, 0}, "d.test": {other, 0}, "e.test": {"198.51.100.3", 0}}, 2 * time.Second},
-		{"its own name is slow", three, map[string]record{"a.test": {own, slow}, "b.test": {other, 0}}, 2 * slow},
+			map[string]record{"a.test": {own, 0}, "d.test": {other, 0}, "e.test": {"198.51.100.3", 0}}, dnsGrace + time.Second},
+		{"its own name is slow", three, map[string]record{"a.test": {own, slow}, "b.test": {other, 0}}, dnsGrace + slow},
+		{"one of three is slow", three, map[string]record{"a.test": {own, 0}, "b.test": {other, 0}, "c.test": {"198.51.100.3", slow}}, 2 * slow},
+		{"a member's first query is lost", three,
+			map[string]record{"a.test": {own, 0}, "b.test": {other, 0}, "c.test": {member, 5 * time.Second}}, never},
 		{"the only name is slow", "a.test:9093", map[string]record{"a.test": {own, slow}}, 2 * slow},
 		{"the only name is silent", "a.test:9093", nil, never},
 		{"the only name is slow, and another node's", "a.test:9093", map[string]record{"a.test": {other, slow}}, never},
@@ -93,10 +97,13 @@ func TestSlowDNS(t *testing.T) {
 					return near, nil
 				})
 				s := controllerSettings(t, "controller.quorum.bootstrap.servers", x.servers)
-				for i, ip := range []string{own, other, "198.51.100.3"} {
+				for i, ip := range []string{own, other, "198.51.100.3", member} {
 					calls := rpc.New(rpc.Config{Settings: s, Endpoints: ownEndpoints, Incarnation: protocol.UUID{byte(i + 1)}, Dial: dial, Log: log})
 					defer calls.Close()
 					nodes[ip+":9093"] = calls
+					if ip == member {
+						calls.SetCluster("c", 4)
+					}
 				}
 				ctx, cancel := context.WithTimeout(resolve.NewContext(t.Context(), cache), x.within)
 				defer cancel()
