@@ -85,11 +85,21 @@ func (a Aside) latestIn(top, key string) (name string, err error) {
 		return "", err
 	}
 	for _, e := range entries {
-		if strings.HasSuffix(e.Name(), "-"+key) && (top != a.dirs()[0] || HoldsMetadata(a.FS, filepath.Join(dir, e.Name()))) {
+		if strings.HasSuffix(e.Name(), "-"+key) && a.hasData(top, filepath.Join(dir, e.Name())) {
 			name = e.Name()
 		}
 	}
 	return name, nil
+}
+
+// hasData is false for a directory that the node only claimed before it left the cluster.
+func (a Aside) hasData(top, kept string) bool {
+	if top == a.dirs()[0] {
+		return HoldsMetadata(a.FS, kept)
+	}
+	entries, _ := a.FS.ReadDir(kept) // any error: it could not be taken back
+	return len(readStamps(a.FS, []string{kept})) > 0 ||
+		slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return direntry.IsLog(e.Name()) })
 }
 
 // Exchange sets aside the files of the cluster with the key from, and returns their path in metadata.log.dir. If the

@@ -32,6 +32,8 @@ type Config struct {
 	// HasSeeds reports whether the settings name other nodes, from which this node can get lost
 	// metadata.
 	HasSeeds func() bool
+	// Recovers accepts directories with different origins, whose logs a recovery can adopt.
+	Recovers bool
 	// ChangesCluster accepts directories with any cluster ids, as an interrupted Recovered leaves them.
 	ChangesCluster bool
 	Log            *slog.Logger
@@ -86,7 +88,7 @@ func Inspect(c Config) (*Dirs, error) {
 		}
 		paths = append(paths, x.path)
 	}
-	if err := readStamps(c.FS, paths).check(); err != nil {
+	if err := readStamps(c.FS, paths).check(); err != nil && !c.Recovers {
 		return d, err
 	}
 	return d, d.checkTogether()

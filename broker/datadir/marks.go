@@ -70,6 +70,7 @@ func (d *Dirs) Recovered(clusterID string) error {
 			return err
 		}
 	}
+	d.stamp(controller.Origin{}) // they can differ, and the next start writes new ones
 	d.clusterID = clusterID
 	return errors.Join(d.cfg.FS.RemoveAll(filepath.Join(d.MetadataPath(), rollbackName)), d.cfg.FS.SyncDir(d.MetadataPath()))
 }

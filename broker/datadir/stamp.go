@@ -79,7 +79,8 @@ func (all stamps) check() error {
 	}
 	return remedy.With(fmt.Errorf("this node's directories belong to different clusters: %s. Nothing was changed. Stop the node, and "+
 		"mount the volumes of one cluster. Or replace each directory of the other cluster, in log.dirs or metadata.log.dir, with its "+
-		"subdirectory %s/TIME-CLUSTER for the cluster that you keep, or else with an empty one (docs/lost-data.md)",
+		"subdirectory %s/TIME-CLUSTER for the cluster that you keep, or else with an empty one. To keep the records of both, "+
+		`run "weir cluster recover --restore --adopt TOPIC" (docs/lost-data.md)`,
 		strings.Join(owners, ", "), asideName), remedy.FollowMessage)
 }
 
@@ -93,13 +94,12 @@ func (d *Dirs) stamp(origin controller.Origin) {
 			}
 			err := x.err
 			if err == nil {
-				err = writeStamp(d.cfg.FS, x.path, next)
-			}
-			if err != nil {
-				d.cfg.Log.Debug("cannot record the cluster's origin", "dir", x.path, "error", err.Error())
-				if next.ID == 0 {
-					return
+				if err = writeStamp(d.cfg.FS, x.path, next); err != nil {
+					d.cfg.Log.Warn("cannot record the cluster's origin; the next start tries again", "dir", x.path, "error", err.Error())
 				}
+			}
+			if err != nil && next.ID == 0 {
+				return
 			}
 		}
 	}

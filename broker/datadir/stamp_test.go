@@ -179,3 +179,23 @@ func TestInterruptedStampingIsNoConflict(t *testing.T) {
 		}
 	}
 }
+
+func TestRecoveryAcceptsMixedOrigins(t *testing.T) {
+	_, s := layout{"a": newCluster, "b": oldCluster}.write(t, "wait")
+	d, err := Inspect(Config{Settings: s, FS: vfs.Unsynced, Log: slog.New(slog.DiscardHandler), Recovers: true})
+	must(t, err)
+	must(t, d.Recovered("c"))
+	_, err = inspect(vfs.Unsynced, s)
+	must(t, err)
+}
+
+func TestClaimedDirectoryIsNotTakenBack(t *testing.T) {
+	root, s := layout{"a": newCluster, keptIn("a", oldCluster): oldCluster, "b": oldCluster}.write(t, "continue")
+	claimed := filepath.Join(root, keptIn("b", newCluster))
+	must(t, os.MkdirAll(claimed, 0o755), writeOwner(vfs.Unsynced, claimed, owner{ClusterID: "c", NodeID: 1, DirectoryID: protocol.UUID{5}}))
+	_, err := Aside{vfs.Unsynced, s}.Reunite(time.Unix(60, 0))
+	must(t, err)
+	if got := readStamps(vfs.Unsynced, s.LogDirs()).clusters(); len(got) != 1 || got[0].Cluster != oldCluster {
+		t.Errorf("the directories belong to %v", got)
+	}
+}
