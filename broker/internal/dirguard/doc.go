@@ -10,6 +10,8 @@
 //  3. Open files are not checked, because they stay in the original directory. So an append costs nothing.
 //  4. A path that is missing or unreadable, or is no directory, is a failed disk and no replacement. Operations fail
 //     as they would without the guard, but cannot create the directory again.
+//  5. A failed log directory is released, and nothing below its path is used again.
 //
 // The check and the operation are separate system calls, so a mount between them lets that one operation through.
+// An open is checked again, so it can leave an empty file, but no content.
 package dirguard

@@ -36,17 +36,26 @@ func (f *guardedFS) Statfs(name string) (vfs.Space, error) { return f.inner.Stat
 func (f *guardedFS) CheckPath(name string) error { return f.guard.admit(name, true) }
 
 func (f *guardedFS) OpenFile(name string, flag int, perm fs.FileMode) (vfs.File, error) {
-	if err := f.guard.admit(name, false); err != nil {
-		return nil, err
-	}
-	return f.inner.OpenFile(name, flag, perm)
+	return f.open(name, func() (vfs.File, error) { return f.inner.OpenFile(name, flag, perm) })
 }
 
 func (f *guardedFS) Create(name string) (vfs.File, error) {
+	return f.open(name, func() (vfs.File, error) { return f.inner.Create(name) })
+}
+
+// open checks twice, so that a file of a volume that was mounted in between is neither read nor written.
+func (f *guardedFS) open(name string, open func() (vfs.File, error)) (vfs.File, error) {
 	if err := f.guard.admit(name, false); err != nil {
 		return nil, err
 	}
-	return f.inner.Create(name)
+	file, err := open()
+	if rejected := f.guard.admit(name, false); rejected != nil {
+		if err == nil {
+			_ = file.Close() // nothing was written to it
+		}
+		return nil, rejected
+	}
+	return file, err
 }
 
 func (f *guardedFS) ReadDir(name string) ([]fs.DirEntry, error) {

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"time"
 
 	"weir/internal/direntry"
@@ -21,6 +22,8 @@ import (
 
 // ErrReplaced is wrapped by the errors for a directory whose path leads to another one.
 var ErrReplaced = errors.New("was replaced while the node was running")
+
+var errReleased = errors.New("the log directory is offline")
 
 // Guard holds the data directories of one run of a node. It is safe for concurrent use.
 type Guard struct {
@@ -45,20 +48,40 @@ type dir struct {
 func New(paths []string, replaced func(error)) *Guard {
 	g := &Guard{replaced: replaced}
 	g.open, g.close = context.WithCancel(context.Background())
-	for _, path := range paths {
-		path, err := filepath.Abs(path)
-		if err != nil || slices.ContainsFunc(g.dirs, func(d *dir) bool { return d.path == path }) {
-			continue // without a working directory, opening the path fails too
-		}
+	for _, path := range absolute(paths) {
 		d := &dir{path: path, prefix: strings.TrimSuffix(path, separator) + separator}
 		_ = g.check(d, false) // nothing is held yet that could differ
 		if d.held == nil {
-			_, err = os.Stat(path)
+			_, err := os.Stat(path)
 			d.wasMissing = errors.Is(err, fs.ErrNotExist)
 		}
 		g.dirs = append(g.dirs, d)
 	}
 	return g
+}
+
+// absolute returns the paths that the directories are opened by, a nested one before its parent.
+func absolute(paths []string) (all []string) {
+	for _, path := range paths {
+		if abs, err := filepath.Abs(path); err == nil { // any error: opening the path fails too
+			all = append(all, abs, resolve(path))
+		}
+	}
+	slices.Sort(all)
+	slices.Reverse(all)
+	return slices.Compact(all)
+}
+
+// resolve is filepath.Abs, but a leading .. leaves the real working directory, as it does in system calls.
+func resolve(name string) string {
+	if strings.HasPrefix(name, "..") {
+		wd, _ := os.Getwd() // any error: opening the name fails too
+		if wd, err := filepath.EvalSymlinks(wd); err == nil {
+			return filepath.Join(wd, name)
+		}
+	}
+	name, _ = filepath.Abs(name)
+	return name
 }
 
 const separator = string(filepath.Separator)
@@ -77,7 +100,7 @@ func (g *Guard) Watch() {
 // Err returns the error for a directory that was found replaced, or nil.
 func (g *Guard) Err() error {
 	for _, d := range g.dirs {
-		if err := d.err.Load(); err != nil {
+		if err := d.err.Load(); err != nil && err != &errReleased {
 			return *err
 		}
 	}
@@ -88,21 +111,40 @@ func (g *Guard) Err() error {
 func (g *Guard) Close() {
 	g.close()
 	for _, d := range g.dirs {
-		if held := d.handle(); held != nil {
-			_ = held.Close() // nothing was written to it
-		}
+		d.release()
 	}
 }
 
-// admit checks the directories that contain name. mayCreate says that the operation can create missing parents.
-func (g *Guard) admit(name string, mayCreate bool) error {
-	name, err := filepath.Abs(name)
+// Release gives up a failed directory for the rest of the run, so that its disk can be unmounted.
+func (g *Guard) Release(path string) {
+	if d := g.find(path); d != nil && d.err.CompareAndSwap(nil, &errReleased) {
+		d.release()
+	}
+}
+
+func (d *dir) release() {
+	if held := d.handle(); held != nil {
+		_ = held.Close() // nothing was written to it
+	}
+}
+
+// find returns the innermost directory that contains name, or nil.
+func (g *Guard) find(name string) *dir {
+	name = resolve(name)
 	for _, d := range g.dirs {
-		if err == nil && (name == d.path || strings.HasPrefix(name, d.prefix)) {
-			err = g.check(d, mayCreate)
+		if name == d.path || strings.HasPrefix(name, d.prefix) {
+			return d
 		}
 	}
-	return err
+	return nil
+}
+
+// admit checks the directory that contains name. mayCreate says that the operation can create missing parents.
+func (g *Guard) admit(name string, mayCreate bool) error {
+	if d := g.find(name); d != nil {
+		return g.check(d, mayCreate)
+	}
+	return nil
 }
 
 func (g *Guard) check(d *dir, mayCreate bool) error {
@@ -121,7 +163,9 @@ func (g *Guard) check(d *dir, mayCreate bool) error {
 		case held == nil:
 			return g.hold(d)
 		}
-		if own, err := held.Stat(); err != nil || os.SameFile(own, found) {
+		own, err := held.Stat()
+		isGone := errors.Is(err, syscall.ENOTCONN) || errors.Is(err, syscall.ESTALE) // with its mount, but the path works
+		if !isGone && (err != nil || os.SameFile(own, found)) {
 			return err
 		}
 	}
@@ -158,7 +202,7 @@ func (d *dir) handle() vfs.File {
 }
 
 func (g *Guard) reject(d *dir) error {
-	err := remedy.With(fmt.Errorf("data directory %s %w, as when a volume is mounted or unmounted. The node writes nothing "+
+	err := remedy.With(fmt.Errorf("data directory %s %w, as when a volume is mounted or unmounted. The node writes no data "+
 		"there, and what it has written so far is in the previous directory. Check that the right volume is mounted, "+
 		"and start the node again", d.path, ErrReplaced),
 		remedy.Advice("Check that the right volume is mounted, and run docker compose up -d."))

@@ -5,6 +5,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"runtime"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -77,7 +78,10 @@ func TestIdleGuardNotices(t *testing.T) {
 		g.Watch()
 		replace(t, path)
 		select {
-		case <-reported:
+		case err := <-reported:
+			if !errors.Is(err, ErrReplaced) {
+				t.Errorf("got %v", err)
+			}
 		case <-time.After(3 * time.Second):
 			t.Error("the replacement was not reported")
 		}
@@ -116,5 +120,55 @@ func TestAppendIsNotChecked(t *testing.T) {
 	must(t, err, vfs.Direct(files, vfs.Op{Kind: vfs.Write, Path: filepath.Join(path, "f")}, func() error { return nil }), g.Err())
 	if _, isGate := files.(vfs.Gate); isGate {
 		t.Error("the file system is a Gate, for which appends allocate")
+	}
+}
+
+// lateMount replaces a directory between the guard's check and the open.
+type lateMount struct {
+	vfs.FS
+	mount func()
+}
+
+func (m lateMount) OpenFile(name string, flag int, perm fs.FileMode) (vfs.File, error) {
+	m.mount()
+	return m.FS.OpenFile(name, flag, perm)
+}
+
+func TestReplacementDuringOpen(t *testing.T) {
+	path := t.TempDir()
+	g, _, _ := guarded(t, path)
+	files := g.Wrap(lateMount{vfs.Unsynced, func() { replace(t, path) }})
+	if _, err := files.OpenFile(filepath.Join(path, "f"), os.O_WRONLY, 0); !errors.Is(err, ErrReplaced) {
+		t.Errorf("got %v", err)
+	}
+}
+
+func TestReleasedDirectoryStopsNothing(t *testing.T) {
+	path := t.TempDir()
+	nested := filepath.Join(path, "nested")
+	must(t, os.Mkdir(nested, 0o755))
+	g := New([]string{path, nested}, func(err error) { t.Error(err) })
+	defer g.Close()
+	files := g.Wrap(vfs.Unsynced)
+	g.Release(path)
+	must(t, files.SyncDir(nested))
+	g.Release(nested)
+	replace(t, nested)
+	if err := files.Remove(filepath.Join(nested, "f")); !errors.Is(err, errReleased) || g.Err() != nil {
+		t.Errorf("got %v; the guard: %v", err, g.Err())
+	}
+}
+
+func TestParentOfLinkedWorkingDirectory(t *testing.T) {
+	root := t.TempDir()
+	must(t, os.MkdirAll(root+"/app/r1", 0o755), os.Mkdir(root+"/app/data", 0o755))
+	if err := os.Symlink("app/r1", root+"/current"); err != nil || runtime.GOOS == "windows" {
+		t.Skip("the path does not follow symbolic links:", err)
+	}
+	t.Chdir(root + "/current")
+	_, files, _ := guarded(t, "../data")
+	replace(t, root+"/app/data")
+	if err := files.Remove("../data/f"); !errors.Is(err, ErrReplaced) {
+		t.Errorf("got %v", err)
 	}
 }

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"sync/atomic"
 
-	"weir/broker/internal/dirguard"
 	"weir/broker/metrics"
 	"weir/internal/audit"
 	"weir/internal/slowlock"
@@ -20,7 +19,6 @@ type Node struct {
 	cluster *cluster
 	serving *serving
 
-	guard          *dirguard.Guard
 	initial        initialState
 	earlierScrapes metrics.Recent
 	hasCrashed     atomic.Bool // see Crash
@@ -32,8 +30,6 @@ type Node struct {
 // newNode returns a node that has started nothing yet.
 func newNode(cfg Config) *Node {
 	n := &Node{run: newRun(cfg), closed: make(chan struct{})}
-	n.guard = dirguard.New(append([]string{n.settings.MetadataLogDir()}, n.settings.LogDirs()...), n.fail)
-	n.cfg.FS, n.cfg.MetadataFS = n.guard.Wrap(cfg.FS), n.guard.Wrap(cfg.MetadataFS)
 	n.storage = newStorage(n.run)
 	n.cluster = newCluster(n.storage)
 	n.serving = &serving{run: n.run, storage: n.storage, cluster: n.cluster}
@@ -104,7 +100,7 @@ func (n *Node) Close() error {
 // stop stops what was started, each piece before those that it uses. That is not the reverse of the
 // start: the controlled shutdown needs everything, and the coordinators outlast the metadata.
 func (n *Node) stop() error {
-	defer n.guard.Close()
+	defer n.storage.guard.Close()
 	defer n.audit.Close()
 	registration := n.cluster.registration
 	if registration != nil {
@@ -124,5 +120,5 @@ func (n *Node) stop() error {
 		registration.MarkStopped()
 	}
 	err := errors.Join(metadataErr, logsErr, n.storage.closeDirs())
-	return cmp.Or(n.guard.Err(), err)
+	return cmp.Or(n.storage.guard.Err(), err)
 }

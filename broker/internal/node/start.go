@@ -27,7 +27,7 @@ func Start(ctx context.Context, cfg Config) (_ *Node, err error) {
 	defer abort(nil)
 	s := &startup{Node: newNode(cfg), unlimited: ctx, endTimeout: func() {}}
 	s.storage.starts = true
-	s.guard.Watch()
+	s.storage.guard.Watch()
 	defer context.AfterFunc(s.failed, func() {
 		if err := s.Fault(); errors.Is(err, dirguard.ErrReplaced) { // a start can wait for other nodes without a limit
 			abort(err)
@@ -38,7 +38,7 @@ func Start(ctx context.Context, cfg Config) (_ *Node, err error) {
 		if err != nil {
 			s.fail(err)
 			_ = s.stop() // the start's error says more
-			err = cmp.Or(s.guard.Err(), err)
+			err = cmp.Or(s.storage.guard.Err(), err)
 		}
 	}()
 	if err := s.inspect(); err != nil {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"weir/broker/datadir"
+	"weir/broker/internal/dirguard"
 	"weir/broker/kafkadata"
 	"weir/broker/logging"
 	"weir/broker/partition"
@@ -22,6 +23,7 @@ import (
 // part. A field is nil until it is opened.
 type storage struct {
 	*run
+	guard      *dirguard.Guard // never nil
 	dirs       *datadir.Dirs
 	disks      nodehealth.Disks
 	replicas   *replica.Manager
@@ -35,8 +37,11 @@ type storage struct {
 	changesCluster bool // a recovery gives the directories a new cluster id
 }
 
+// newStorage puts the guard in front of the run's file systems.
 func newStorage(r *run) *storage {
-	return &storage{run: r, tiered: noTieredStorage{}, source: ownData{}}
+	guard := dirguard.New(append([]string{r.settings.MetadataLogDir()}, r.settings.LogDirs()...), r.fail)
+	r.cfg.FS, r.cfg.MetadataFS = guard.Wrap(r.cfg.FS), guard.Wrap(r.cfg.MetadataFS)
+	return &storage{run: r, guard: guard, tiered: noTieredStorage{}, source: ownData{}}
 }
 
 // storageHooks are the calls from the storage to the other parts.
@@ -79,6 +84,7 @@ func (st *storage) inspectDirs() (err error) {
 	st.dirs, err = datadir.Inspect(datadir.Config{
 		Settings:       st.settings,
 		FS:             st.cfg.FS,
+		Recovers:       st.recovers,
 		ChangesCluster: st.changesCluster,
 		NewID:          st.cfg.newUUID,
 		HasSeeds: func() bool {
@@ -112,6 +118,8 @@ func (st *storage) openReplicas(hooks storageHooks) error {
 		}
 		if err := st.dirs.CheckFailed(st.replicas.Dirs(false)); err != nil {
 			st.fail(err)
+		} else {
+			st.releaseFailedDirs()
 		}
 		c.HealthChanged()
 	}
@@ -120,7 +128,17 @@ func (st *storage) openReplicas(hooks storageHooks) error {
 		return err
 	}
 	st.tiered.Connect(st.replicas)
+	st.releaseFailedDirs()
 	return st.dirs.CheckMetadata()
+}
+
+// releaseFailedDirs lets an operator unmount a failed disk while the node serves its other ones.
+func (st *storage) releaseFailedDirs() {
+	for _, d := range st.replicas.Dirs(false) {
+		if d.Code != protocol.None && !d.Full {
+			st.guard.Release(d.Path)
+		}
+	}
 }
 
 // remoteLog returns the remote log of a partition, or nil.

@@ -3,6 +3,7 @@ package testbed
 import (
 	"context"
 	"errors"
+	"os"
 	"path/filepath"
 	"time"
 
@@ -19,7 +20,7 @@ func LosePower(c *broker.Cluster, id int32) error {
 	b := c.Broker(id)
 	errs := []error{Kill(c, id)}
 	for _, d := range node.Of(b).Config().Settings.LogDirs() {
-		errs = append(errs, node.Of(b).Config().FS.RemoveAll(filepath.Join(d, ".weir_running")))
+		errs = append(errs, os.RemoveAll(filepath.Join(d, ".weir_running")))
 	}
 	return errors.Join(errs...)
 }
@@ -34,7 +35,7 @@ func Kill(c *broker.Cluster, id int32) error {
 	node.Of(b).Abandon()
 	errs := []error{c.Stop(id)}
 	for _, d := range node.Of(b).Config().Settings.LogDirs() {
-		errs = append(errs, node.Of(b).Config().FS.RemoveAll(filepath.Join(d, datadir.CleanStopName)))
+		errs = append(errs, os.RemoveAll(filepath.Join(d, datadir.CleanStopName)))
 	}
 	return errors.Join(errs...)
 }
