@@ -118,6 +118,8 @@ func (t *dumpTool) dump(ctx context.Context, name string) error {
 	switch suffix := filepath.Ext(name); {
 	case suffix == ".log", suffix == "" && digits(filepath.Base(name)):
 		return t.dumpBatches(ctx, name, suffix == "")
+	case suffix == ".damaged": // the original of a segment, in a cut tail
+		return t.dumpBatches(ctx, name, true)
 	case suffix == ".idx":
 		return t.dumpIndex(name)
 	case suffix == ".aborted":

@@ -130,6 +130,9 @@ func loadNote(fsys vfs.FS, dir string) (*note, error) {
 		return nil, nil
 	}
 	if err != nil {
+		if info, failed := fsys.Stat(path); failed == nil && info.IsDir() { // the user's
+			return nil, nil
+		}
 		return nil, err
 	}
 	line, text, _ := bytes.Cut(data, []byte("\n"))

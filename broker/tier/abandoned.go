@@ -42,6 +42,9 @@ func ListAbandoned(settings *config.Static, o *Options, b Bucket, img *controlle
 			}
 			p := s.part(partition.ID{Topic: id, Partition: int32(n)})
 			size, remark, failed := p.measureAbandoned(img)
+			if img.TopicByID(id) == nil {
+				remark = "this node's metadata has no such topic, whose prefix is " + s.topicPrefix(id)
+			}
 			if err = errors.Join(err, failed); size == nil || *size > 0 {
 				report(s.partitionPrefix(p.id), size, remark)
 			}

@@ -190,7 +190,7 @@ func TestCheckListsKeptData(t *testing.T) {
 		t.Errorf("got %v, want %v", got, want)
 	}
 	wantCheck(t, append(b.tiered, b.dir), 0, "-stray: stray log, ", "stray: quarantined metadata, ", "-cut: cut tail, ",
-		"/0/: abandoned objects, ", "has no such tiered partition")
+		"/0/: abandoned objects, ", "has no such topic, whose prefix is")
 	wantCheck(t, []string{b.dir}, 0, "tiered storage: abandoned objects, unknown size", "--config")
 	for store, code := range map[string]int{filepath.Join(b.store, "missing"): 1, t.TempDir(): 0} {
 		if got := b.kept(code, slices.Concat(b.tiered, []string{"--set", "rsm.config.dir=" + store})...); got["abandoned objects"] != -1 {
@@ -206,6 +206,8 @@ func TestCheckListsKeptData(t *testing.T) {
 		bucket = append(bucket, "--set", "rsm.config.storage."+set)
 	}
 	wantCheck(t, append(bucket, b.dir), 1, "abandoned objects, unknown size", "cannot list the abandoned objects", denying.URL)
+
+	wantCheck(t, append(bucket, "--remove-strays", "--dry-run", b.dir), 1, "would be removed")
 
 	b.kept(0, append(b.tiered, "--remove-strays")...)
 	delete(want, "log")

@@ -74,6 +74,10 @@ func TestCheckAndGiveUp(t *testing.T) {
 		"only if it is permanently lost")
 	wantCheck(t, []string{"--give-up-damaged", dir}, 0, "Discarding:\n  topic t, partition 0: offsets 0 to")
 	wantCheck(t, []string{dir}, 0, "no damage", "cut tail")
+	originals, _ := filepath.Glob(filepath.Join(dir, "t-0.*", "cut-*", "*.damaged"))
+	if _, out, errs := output(nil, "kafka-dump-log", "--files", originals[0]); !strings.Contains(out, "baseOffset") {
+		t.Errorf("the original is not printed:\n%s%s", out, errs)
+	}
 	if code := run([]string{"check", dir}, process{out: fullDisk{}, err: io.Discard}); code != 1 {
 		t.Errorf("exit code %d on a full disk", code)
 	}

@@ -164,7 +164,8 @@ func IsRenamed(name, suffix string) bool {
 func ParseCutTail(name string) (ms int64, ok bool) {
 	name, ok = strings.CutSuffix(name, CutSuffix)
 	dot := strings.LastIndexByte(name, '.')
-	if !ok || dot < 0 {
+	// Package wal's logs can have any name, but photos.2024-cut is the user's.
+	if !ok || dot < 0 || !IsLog(name[:dot]) && len(name[dot+1:]) != len("1700000000000") {
 		return 0, false
 	}
 	ms, err := strconv.ParseInt(name[dot+1:], 10, 64)

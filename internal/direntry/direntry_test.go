@@ -13,7 +13,7 @@ func TestKindOf(t *testing.T) {
 	for want, names := range map[Kind][]string{
 		Foreign: {"lost+found/", "certs/", "key.pem", "backup-1/", "notes-cut/", "my-stray/", "old-delete/", "notes.tmp", ".tmp",
 			"orders-0/", "__cluster_metadata-0/", "orders-0.0123456789abcdef0123456789abcdef-delete/", "a-01.4L6g3nShT-eMCtK--X86sw/",
-			log + ".0123456789-stray", "wal-checkpoint.tmp/", "meta.properties.bak", "kafka-data/"},
+			log + ".0123456789-stray", "wal-checkpoint.tmp/", "meta.properties.bak", "kafka-data/", "photos.2024-cut/"},
 		Temporary:    {".probe.tmp", ".weir_probe.tmp", "meta.properties.tmp", "wal-checkpoint.tmp", "kafka-data.tmp"},
 		Local:        {".lock", ".weir_probe", "bootstrap.records", "created-for-tests"},
 		SetAsideData: {"set-aside/"},

@@ -148,7 +148,7 @@ func TestUsersFilesAreLeftAlone(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	users := fstest.MapFS{"key.pem": {}, "notes.tmp": {}}
-	for _, name := range []string{"lost+found", "backup-1", "notes-cut", "my-stray", "old-delete"} {
+	for _, name := range []string{"lost+found", "backup-1", "notes-cut", "my-stray", "old-delete", "kafka-data", "photos.2024-cut"} {
 		users[name+"/file"] = &fstest.MapFile{}
 	}
 	b, _, settings := startRecorded(t, []string{dir})

@@ -91,7 +91,11 @@ func (r *Report) resync(name string) (string, error) {
 // and no other kept data.
 func RemoveStrays(reports []*Report, partitions []string, dryRun bool) error {
 	for _, r := range reports {
-		if !r.Intact() && len(partitions) == 0 {
+		if r.keepsStrayLogs {
+			return fmt.Errorf("nothing is removed, because %s has an unreadable stray log, or an unfinished move: run the "+
+				"command as the broker's user, or start the broker once", r.Directory)
+		}
+		if (len(r.Damaged) > 0 || slices.ContainsFunc(r.Errors, r.mayBeDamage)) && len(partitions) == 0 {
 			return fmt.Errorf("nothing is removed, because stray logs and quarantined metadata may have what is damaged in %s: repair that "+
 				"first, or select stray logs with --partition", r.Directory)
 		}
@@ -99,7 +103,7 @@ func RemoveStrays(reports []*Report, partitions []string, dryRun bool) error {
 	for _, r := range reports {
 		r.Strays = slices.DeleteFunc(r.Strays, func(s Stray) bool {
 			log := logOf(strings.TrimSuffix(filepath.Base(s.Path), filepath.Ext(s.Path)))
-			isLog := s.Kind == kindStrayLog && !r.keepsStrayLogs && (len(partitions) == 0 || slices.Contains(partitions, log.partitionName()))
+			isLog := s.Kind == kindStrayLog && (len(partitions) == 0 || slices.Contains(partitions, log.partitionName()))
 			if !isLog && (s.Kind != kindQuarantined || len(partitions) > 0) {
 				return false
 			}

@@ -171,7 +171,8 @@ func (r *Report) listUnverified() {
 	}
 	for _, n := range unverified {
 		n.Path = filepath.Join(r.path, n.Path)
-		if _, err := os.Stat(n.Path); !errors.Is(err, fs.ErrNotExist) {
+		info, err := os.Stat(n.Path)
+		if !errors.Is(err, fs.ErrNotExist) && (err != nil || direntry.KindOf(fs.FileInfoToDirEntry(info)) != direntry.Foreign) {
 			r.NotVerified = append(r.NotVerified, n)
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"strings"
 
 	"weir/broker/datadir"
 	"weir/broker/tier"
@@ -63,6 +64,11 @@ func (r *Report) addKept(path, kind string) Stray {
 	}
 	r.Strays = append(r.Strays, s)
 	return s
+}
+
+// mayBeDamage is false for the errors of other clusters' data and of tiered storage.
+func (r *Report) mayBeDamage(err Note) bool {
+	return err.Path != inTieredStorage && !strings.HasPrefix(err.Path, filepath.Join(r.path, direntry.SetAside))
 }
 
 // ListAbandoned adds the cluster's abandoned objects to the reports that have metadata. s has the broker's
