@@ -130,7 +130,7 @@ func loadNote(fsys vfs.FS, dir string) (*note, error) {
 		return nil, nil
 	}
 	if err != nil {
-		if info, failed := fsys.Stat(path); failed == nil && info.IsDir() { // the user's
+		if info, failed := fsys.Stat(path); failed == nil && info.IsDir() { // the user's; any error: err says more
 			return nil, nil
 		}
 		return nil, err

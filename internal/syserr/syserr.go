@@ -81,6 +81,11 @@ func IsInUse(err error) bool { return inUse.matches(err) }
 // says so for every directory of a lower layer, such as one that is part of a container's image.
 func IsCrossDevice(err error) bool { return errors.Is(err, syscall.EXDEV) }
 
+// IsStale reports whether an open file has lost its FUSE or NFS server's counterpart for good.
+func IsStale(err error) bool {
+	return errors.Is(err, syscall.ENOTCONN) || errors.Is(err, syscall.ESTALE)
+}
+
 // IsLocked reports whether a call that locks a file has failed because of another lock.
 func IsLocked(err error) bool { return locked.matches(err) }
 

@@ -11,12 +11,12 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
-	"syscall"
 	"time"
 
 	"weir/internal/direntry"
 	"weir/internal/remedy"
 	"weir/internal/steady"
+	"weir/internal/syserr"
 	"weir/wal/vfs"
 )
 
@@ -163,9 +163,8 @@ func (g *Guard) check(d *dir, mayCreate bool) error {
 		case held == nil:
 			return g.hold(d)
 		}
-		own, err := held.Stat()
-		isGone := errors.Is(err, syscall.ENOTCONN) || errors.Is(err, syscall.ESTALE) // with its mount, but the path works
-		if !isGone && (err != nil || os.SameFile(own, found)) {
+		// If the handle is stale while the path works, the path leads to a new mount.
+		if own, err := held.Stat(); !syserr.IsStale(err) && (err != nil || os.SameFile(own, found)) {
 			return err
 		}
 	}
