@@ -9,6 +9,7 @@ import (
 	"log/slog"
 	"path/filepath"
 	"slices"
+	"sync/atomic"
 
 	"weir/broker/kafkadata/directory"
 	"weir/broker/partition"
@@ -49,6 +50,8 @@ type Dirs struct {
 	numLogDirs int    // how many of them are log.dirs
 	metadata   *dir
 	lostDisk   bool
+	isStamping atomic.Bool
+	stamped    chan struct{} // closed when that has ended
 }
 
 type dir struct {
@@ -66,7 +69,7 @@ type dir struct {
 // Inspect reads to which node and cluster the directories belong. It changes nothing. If the
 // directories contain no ids, the ids in the settings apply.
 func Inspect(c Config) (*Dirs, error) {
-	d := &Dirs{cfg: c, clusterID: c.Settings.ClusterID(), nodeID: c.Settings.NodeID()}
+	d := &Dirs{cfg: c, clusterID: c.Settings.ClusterID(), nodeID: c.Settings.NodeID(), stamped: make(chan struct{})}
 	for _, path := range c.Settings.LogDirs() {
 		if d.find(path) != nil {
 			return nil, remedy.With(fmt.Errorf("log.dirs lists %s twice: list it once", filepath.Clean(path)), remedy.FollowMessage)

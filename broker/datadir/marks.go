@@ -87,11 +87,12 @@ func (d *Dirs) KeepMarks(ctx context.Context, start func(func())) (save func(*co
 			start(func() { d.writeMarks(ctx, x.path, queue) })
 		}
 	}
-	isStamped := false
 	return func(img *controller.Image) {
-		if !isStamped && img.ClusterID != "" {
-			isStamped = true
-			start(func() { d.stamp(img.Origin()) })
+		if img.ClusterID != "" && !d.isStamping.Swap(true) {
+			start(func() {
+				defer close(d.stamped)
+				d.stamp(img.Origin())
+			})
 		}
 		for _, queue := range queues {
 			select {

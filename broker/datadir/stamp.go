@@ -105,6 +105,17 @@ func (d *Dirs) stamp(origin controller.Origin) {
 	}
 }
 
+// AwaitStamps waits for the stamps that KeepMarks is writing, so that a directory has its stamp before a client's
+// records. A hung disk delays it by a second.
+func (d *Dirs) AwaitStamps() {
+	if d.isStamping.Load() {
+		select {
+		case <-d.stamped:
+		case <-time.After(time.Second):
+		}
+	}
+}
+
 // writeStamp keeps the other lines, which Kafka's tools or an operator may have written.
 func writeStamp(files vfs.FS, dir string, origin controller.Origin) error {
 	name := filepath.Join(dir, ownerName)

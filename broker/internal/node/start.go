@@ -158,6 +158,7 @@ func (s *startup) serve() error {
 	if err := s.Fault(); err != nil { // such as a rollback that the bucket has proved meanwhile
 		return err
 	}
+	s.storage.dirs.AwaitStamps()
 	s.serving.serveClients(s.settings.HasRole("broker"))
 	s.storage.tiered.Start()
 	s.serving.server.LogLimits()
