@@ -85,6 +85,7 @@ func TestLookup(t *testing.T) {
 		check(quick, "a new address", "192.0.2.2", 0)
 		dns.set(0)
 		check(quick, "a removed name", "absent", 0)
+		synctest.Wait() // for the goroutine that has logged
 		if n := strings.Count(log.String(), "name=a.test"); n != 1 {
 			t.Errorf("the name is logged %d times, want once:\n%s", n, &log)
 		}
