@@ -2,6 +2,7 @@ package datadir
 
 import (
 	"fmt"
+	"hash/crc32"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -17,7 +18,7 @@ import (
 // ignore. It tells apart clusters with the same id. Invariants:
 //
 //  1. A stamp is a committed origin, of metadata that has the directory's mark.
-//  2. A missing, unreadable or zero stamp conflicts with nothing.
+//  2. A missing, damaged or zero stamp conflicts with nothing.
 //  3. Stamps are compared only with each other. Against the metadata, the marks decide, because a recovery can change
 //     the origin and leave the stamps, also in an earlier release.
 //  4. All outdated stamps are removed before the first new one is written, so an interruption causes no conflict.
@@ -27,7 +28,7 @@ const (
 )
 
 func parseStamp(value string) (o controller.Origin) {
-	if _, err := fmt.Sscanf(value, stampFormat, &o.ID, &o.CreatedMs); err != nil || o.ID == 0 {
+	if _, err := fmt.Sscanf(value, stampFormat, &o.ID, &o.CreatedMs); err != nil || stampLine(o) != originKey+"="+value+"\n" {
 		return controller.Origin{}
 	}
 	return o
@@ -37,7 +38,8 @@ func stampLine(o controller.Origin) string {
 	if o.ID == 0 {
 		return ""
 	}
-	return fmt.Sprintf(originKey+"="+stampFormat+"\n", o.ID, o.CreatedMs)
+	text := fmt.Appendf(nil, stampFormat, o.ID, o.CreatedMs)
+	return fmt.Sprintf("%s=%s-%08x\n", originKey, text, crc32.Checksum(text, castagnoli))
 }
 
 type stamp struct {

@@ -199,3 +199,14 @@ func TestClaimedDirectoryIsNotTakenBack(t *testing.T) {
 		t.Errorf("the directories belong to %v", got)
 	}
 }
+
+func TestDamagedStampIsNoConflict(t *testing.T) {
+	value := strings.TrimSpace(strings.TrimPrefix(stampLine(oldCluster.Origin), originKey+"="))
+	for bit := range 8 * len(value) {
+		damaged := []byte(value)
+		damaged[bit/8] ^= 1 << (bit % 8)
+		if got := parseStamp(string(damaged)); got != (controller.Origin{}) {
+			t.Errorf("%q is read as %v", damaged, got)
+		}
+	}
+}

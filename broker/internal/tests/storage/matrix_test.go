@@ -227,7 +227,7 @@ func (r cellRun) checkClients() {
 		// It has the only complete replicas, so the partitions wait for it.
 		return
 	}
-	if r.node == matrixLeader && r.target.kind == "meta.properties" {
+	if r.node == matrixLeader && r.target.kind == "meta.properties" && !r.damagesOnlyStamp() {
 		r.checkChangedID()
 		return
 	}
@@ -255,6 +255,12 @@ func (r cellRun) checkClients() {
 			r.checkProduce(leader, topic)
 		}
 	}
+}
+
+// damagesOnlyStamp reports whether meta.properties is intact before its last line. The node must then serve everything.
+func (r cellRun) damagesOnlyStamp() bool {
+	owner, _, _ := bytes.Cut(r.trees[r.node][r.target.name], []byte("weir.origin="))
+	return bytes.HasPrefix(r.files[r.target.name], owner)
 }
 
 // checkChangedID checks a node that has started with another directory id. Its logs stay offline,
