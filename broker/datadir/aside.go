@@ -85,7 +85,12 @@ func (a Aside) latestIn(top, key string) (name string, err error) {
 		return "", err
 	}
 	for _, e := range entries {
-		if strings.HasSuffix(e.Name(), "-"+key) && a.hasData(top, filepath.Join(dir, e.Name())) {
+		if e.Type().IsRegular() || !strings.HasSuffix(e.Name(), "-"+key) {
+			continue
+		}
+		if ok, err := a.hasData(top, filepath.Join(dir, e.Name())); err != nil {
+			return "", err
+		} else if ok {
 			name = e.Name()
 		}
 	}
@@ -93,13 +98,13 @@ func (a Aside) latestIn(top, key string) (name string, err error) {
 }
 
 // hasData is false for a directory that the node only claimed before it left the cluster.
-func (a Aside) hasData(top, kept string) bool {
+func (a Aside) hasData(top, kept string) (bool, error) {
 	if top == a.dirs()[0] {
-		return HoldsMetadata(a.FS, kept)
+		return HoldsMetadata(a.FS, kept), nil
 	}
-	entries, _ := a.FS.ReadDir(kept) // any error: it could not be taken back
+	entries, err := a.FS.ReadDir(kept)
 	return len(readStamps(a.FS, []string{kept})) > 0 ||
-		slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return direntry.IsLog(e.Name()) })
+		slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return direntry.IsLog(e.Name()) }), err
 }
 
 // Exchange sets aside the files of the cluster with the key from, and returns their path in metadata.log.dir. If the

@@ -65,12 +65,15 @@ func (d *Dirs) Recovered(clusterID string) error {
 			if err := writeOwner(d.cfg.FS, x.path, owner{ClusterID: clusterID, NodeID: d.nodeID, DirectoryID: x.id}); err != nil {
 				return err
 			}
+		} else if len(readStamps(d.cfg.FS, []string{x.path})) > 0 { // stamps can differ, and the next start writes new ones
+			if err := writeStamp(d.cfg.FS, x.path, controller.Origin{}); err != nil {
+				return err
+			}
 		}
 		if err := errors.Join(d.cfg.FS.RemoveAll(filepath.Join(x.path, markName)), d.cfg.FS.SyncDir(x.path)); err != nil {
 			return err
 		}
 	}
-	d.stamp(controller.Origin{}) // they can differ, and the next start writes new ones
 	d.clusterID = clusterID
 	return errors.Join(d.cfg.FS.RemoveAll(filepath.Join(d.MetadataPath(), rollbackName)), d.cfg.FS.SyncDir(d.MetadataPath()))
 }

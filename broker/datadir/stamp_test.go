@@ -182,8 +182,13 @@ func TestInterruptedStampingIsNoConflict(t *testing.T) {
 
 func TestRecoveryAcceptsMixedOrigins(t *testing.T) {
 	_, s := layout{"a": newCluster, "b": oldCluster}.write(t, "wait")
-	d, err := Inspect(Config{Settings: s, FS: vfs.Unsynced, Log: slog.New(slog.DiscardHandler), Recovers: true})
+	files := vfs.NewFault(vfs.Unsynced, "")
+	d, err := Inspect(Config{Settings: s, FS: files, Log: slog.New(slog.DiscardHandler), Recovers: true})
 	must(t, err)
+	files.Fail(1, syscall.ENOSPC, vfs.Only(vfs.Write))
+	if err := d.Recovered("c"); !errors.Is(err, syscall.ENOSPC) {
+		t.Errorf("with a stamp that cannot be removed: %v", err)
+	}
 	must(t, d.Recovered("c"))
 	_, err = inspect(vfs.Unsynced, s)
 	must(t, err)
@@ -208,5 +213,27 @@ func TestDamagedStampIsNoConflict(t *testing.T) {
 		if got := parseStamp(string(damaged)); got != (controller.Origin{}) {
 			t.Errorf("%q is read as %v", damaged, got)
 		}
+	}
+}
+
+// unlistable cannot list one directory.
+type unlistable struct {
+	vfs.FS
+	dir string
+}
+
+func (u unlistable) ReadDir(name string) ([]fs.DirEntry, error) {
+	if name == u.dir {
+		return nil, fs.ErrPermission
+	}
+	return u.FS.ReadDir(name)
+}
+
+func TestUnreadableDataIsNotAbsent(t *testing.T) {
+	l := layout{"a": newCluster, keptIn("a", oldCluster): oldCluster, "b": oldCluster, keptIn("b", newCluster): unstamped}
+	root, s := l.write(t, "continue")
+	files := unlistable{vfs.Unsynced, filepath.Join(root, keptIn("b", newCluster))}
+	if _, err := (Aside{files, s}).Reunite(time.Unix(60, 0)); !errors.Is(err, fs.ErrPermission) || !l.isIn(t, root) {
+		t.Errorf("got %v, or files have moved", err)
 	}
 }
