@@ -123,9 +123,10 @@ func (n *Node) surveyPeers(surveyed func()) {
 			peers = append(peers, p.Peer) // one missed response must not replace its cluster
 		}
 		n.survey.newer.Store(findNewer(peers, n.raft.LastIndex(), h))
-		n.survey.seen.Store(cmp.Or(n.survey.newer.Load(), n.survey.seen.Load()))
 		if slices.ContainsFunc(peers, func(p Peer) bool { return p.Leader >= 0 && p.Leader == p.ID }) {
 			n.survey.seen.Store(nil) // there is an active controller, which cannot reach this node
+		} else {
+			n.survey.seen.Store(cmp.Or(n.survey.newer.Load(), n.survey.seen.Load()))
 		}
 		surveyed()
 		const patientRounds = 30
