@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"weir/internal/direntry"
 	"weir/internal/syserr"
 )
 
@@ -167,7 +168,7 @@ func (d *Dir) probeSpace() {
 
 // tryWrite writes and removes a small file.
 func (d *Dir) tryWrite() error {
-	name := d.path + "/.probe" + tmpSuffix
+	name := d.path + "/" + direntry.WriteProbe
 	f, err := d.fs.Create(name)
 	if err != nil {
 		return err

@@ -8,7 +8,7 @@ import (
 	"weir/wal/vfs"
 )
 
-// Wrap returns inner with the guard in front of it. The files are those of inner.
+// Wrap returns inner with the guard in front of it. It returns inner's files unwrapped.
 func (g *Guard) Wrap(inner vfs.FS) vfs.FS {
 	// Appends allocate for a Gate, so the result is one only if inner is.
 	if gate, ok := inner.(vfs.Gate); ok {

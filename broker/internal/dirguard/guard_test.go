@@ -162,9 +162,10 @@ func TestReleasedDirectoryStopsNothing(t *testing.T) {
 func TestParentOfLinkedWorkingDirectory(t *testing.T) {
 	root := t.TempDir()
 	must(t, os.MkdirAll(root+"/app/r1", 0o755), os.Mkdir(root+"/app/data", 0o755))
-	if err := os.Symlink("app/r1", root+"/current"); err != nil || runtime.GOOS == "windows" {
-		t.Skip("the path does not follow symbolic links:", err)
+	if runtime.GOOS == "windows" {
+		t.Skip("Windows resolves .. before it follows symbolic links")
 	}
+	must(t, os.Symlink("app/r1", root+"/current"))
 	t.Chdir(root + "/current")
 	_, files, _ := guarded(t, "../data")
 	replace(t, root+"/app/data")
