@@ -105,6 +105,8 @@ var clusterTable = []Setting{
 			"broker starts with."},
 	{Name: "initial.broker.registration.timeout.ms", Type: Int, Default: "60000", Honoured: true,
 		Doc: "How long a starting broker waits for its registration before it exits."},
+	{Name: "internal.expendable.dirs", Type: List, Honoured: true, Weir: true, Internal: true,
+		Doc: "Set by the container image: the directories that are the container's own files, a tmpfs or an anonymous volume."},
 	{Name: "internal.lost.data.policy.default", Type: String, Null: true, Honoured: true, Weir: true, Internal: true,
 		Rule: &Rule{Words: []string{"wait", "continue"}},
 		Doc:  "Set by the container image: the default of lost.data.policy for a new cluster."},
@@ -126,12 +128,15 @@ var clusterTable = []Setting{
 	{Name: "kafka.data.lost", Type: List, Honoured: true, Weir: true, Rule: &nodeIDs,
 		Doc: "For the first start of a cluster on Kafka's data: the ids of the nodes whose data is " +
 			"lost. The others start without them."},
+	{Name: "lost.data.directories", Type: List, Honoured: true, Weir: true,
+		Doc: "The ids of data directories to give up, as the log or weir doctor names them. The cluster continues " +
+			"without these, whatever lost.data.policy says. No other directory is affected, so the config can stay."},
 	{Name: "lost.data.policy", Type: String, Null: true, Honoured: true, Weir: true,
 		Rule: &Rule{Words: []string{"wait", "continue"}},
-		Doc: "What to do if nodes return without their data. wait leaves the decision to an operator; use it " +
-			"in production. continue starts lost partitions empty, and sets a node's data aside if its cluster " +
-			"is gone. Default: wait, but continue for a cluster that the container image has created, outside " +
-			"Kubernetes and without tiered storage."},
+		Doc: "What to do if nodes return without their data. wait leaves the decision to an operator. continue " +
+			"gives up every missing directory, even a volume that is merely not mounted. Default: wait, but a cluster " +
+			"that the container image has created, outside Kubernetes and without tiered storage, continues without " +
+			"a container's own files, a tmpfs or an anonymous volume."},
 	{Name: "metadata.log.dir", Type: String, Null: true, Honoured: true,
 		Doc: "The directory for the metadata log. Default: the first of log.dirs."},
 	{Name: "metadata.log.max.record.bytes.between.snapshots", Type: Long, Default: "20971520",

@@ -66,12 +66,19 @@ const (
 func (m *Image) LostDataPolicy(s *config.Static) LostDataPolicy {
 	switch {
 	case s == nil:
-	case s.String("lost.data.policy") != "":
-		return LostDataPolicy(s.String("lost.data.policy"))
+	case explicitPolicy(s) != "":
+		return explicitPolicy(s)
 	case mayDefaultToContinue(s) && (m.ClusterID == "" || m.Config(HistoryConfig, originName)[policyKey] == string(ContinueWithoutData)):
 		return ContinueWithoutData
 	}
 	return WaitForData
+}
+
+func explicitPolicy(s *config.Static) LostDataPolicy {
+	if s == nil {
+		return ""
+	}
+	return LostDataPolicy(s.String("lost.data.policy"))
 }
 
 func mayDefaultToContinue(s *config.Static) bool {
