@@ -16,6 +16,7 @@ import (
 
 	"weir/broker/status"
 	"weir/internal/permits"
+	"weir/protocol"
 )
 
 // ClusterState is the nodes of a cluster with their health, as weir cluster status shows them.
@@ -73,13 +74,16 @@ func (c *Client) newClusterState(ctx context.Context, nodes nodeReport, metadata
 	metadata.Brokers = slices.DeleteFunc(metadata.Brokers, func(b kadm.BrokerDetail) bool {
 		return s.Member(b.NodeID).Broker == status.Unreachable
 	})
+	names := map[protocol.UUID]string{}
 	for _, t := range metadata.Topics {
+		names[protocol.UUID(t.ID)] = t.Topic
 		for n, p := range t.Partitions {
 			p.Leader, p.ISR = s.Correct(p.Leader, p.ISR)
 			t.Partitions[n] = p
 			status.CountVisible(&s.Cluster, p.Leader, p.Replicas)
 		}
 	}
+	status.NameEmptied(&s.Cluster, names)
 	s.moves = sync.OnceValue(func() map[TopicPartition]Reassignment {
 		if s.Stale {
 			return nil

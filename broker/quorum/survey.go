@@ -129,6 +129,19 @@ func (q *Quorum) surveyOf(ctx context.Context, known map[int32]nodeStatus) *stat
 	survey.Totals = &status.Totals{}
 	img := q.cfg.Node.Image()
 	survey.Offline, survey.Emptied = img.WithPolicy(img.DiagnoseOffline(), q.cfg.Settings), emptiedByTopic(img)
+	if r := img.AutomaticRecovery(); r.Number > 0 {
+		survey.AutomaticRecovery = &status.AutomaticRecovery{Number: r.Number, At: time.UnixMilli(r.AtMs).UTC(),
+			Nodes: r.Emptied, Partitions: r.Partitions}
+	}
+	survey.VolumesAtRisk = map[int32][]string{}
+	for _, s := range q.cfg.Node.Servers() {
+		storage := img.Storage(s.ID)
+		for _, d := range storage.Dirs {
+			if storage.Policy == controller.ContinueWithoutData && !d.Missing && !d.Expendable {
+				survey.VolumesAtRisk[s.ID] = append(survey.VolumesAtRisk[s.ID], d.Path)
+			}
+		}
+	}
 	for t := range img.Topics() {
 		for _, p := range t.Partitions {
 			status.Count(survey.Totals, status.Partition{Leader: p.Leader, Replicas: p.Replicas, ISR: p.ISR}, len(p.Adding))

@@ -37,7 +37,8 @@ func TestLostDataNotes(t *testing.T) {
 		{TopicID: visible.String(), Partitions: []int32{0, 1}, At: at},
 		{TopicID: visible.String(), Partitions: []int32{2}, At: at, Partly: true},
 		{TopicID: hidden.String(), Partitions: []int32{0}, At: at.Add(time.Hour)},
-	}}, &kmsg.MetadataResponse{Topics: []kmsg.MetadataResponseTopic{{Topic: new("orders"), TopicID: visible}}})
+	}})
+	s.nameEmptied(&kmsg.MetadataResponse{Topics: []kmsg.MetadataResponseTopic{{Topic: new("orders"), TopicID: visible}}})
 	const want = `Partitions that restarted empty, most recently at 1970-01-01T01:00:00Z: 2 of orders, 1 of unlisted topics.
 Partitions that continued from a shorter replica, most recently at 1970-01-01T00:00:00Z: 1 of orders.
 Node 3 has set-aside cluster data in /a, /b.

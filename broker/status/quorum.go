@@ -49,6 +49,7 @@ func (s *Cluster) readQuorum(ctx context.Context, b Requester) (*Survey, error) 
 	}
 	if survey != nil {
 		s.Totals, s.Unreachable = survey.Totals, survey.unreachable()
+		s.addLostData(survey)
 	}
 	s.Stale = s.Leader < 0 || survey != nil && survey.Outdated
 	for i := range s.Members {

@@ -42,9 +42,15 @@ type Cluster struct {
 	Unreachable []reach.Failure `json:"unreachable,omitempty"`
 	// Offline says what the partitions without a leader wait for. It is zero if the state is stale.
 	Offline offline.Diagnosis `json:"offline,omitzero"`
-	// Emptied and SetAside, which has directories by node, are what lost.data.policy=continue has done.
+	// Emptied and SetAside, which has directories by node, result from continuing without lost data.
 	Emptied  []Emptied          `json:"emptied,omitempty"`
 	SetAside map[int32][]string `json:"setAside,omitempty"`
+	// SetAsideBytes lacks the nodes that do not know the size.
+	SetAsideBytes map[int32]int64 `json:"setAsideBytes,omitempty"`
+	// AutomaticRecovery is the latest one, or nil.
+	AutomaticRecovery *AutomaticRecovery `json:"automaticRecovery,omitempty"`
+	// VolumesAtRisk has the lasting directories of the nodes with an explicit lost.data.policy=continue.
+	VolumesAtRisk map[int32][]string `json:"volumesAtRisk,omitempty"`
 }
 
 // The values of Member.Broker and Member.Health.
@@ -143,7 +149,7 @@ func ReadFrom(ctx context.Context, b Requester) (*Cluster, error) {
 		s.Offline = survey.completeOffline(offline.FromMetadata(meta))
 	}
 	s.addPartitions(meta)
-	s.addLostData(survey, meta)
+	s.nameEmptied(meta)
 	CompleteView(ctx, b, s)
 	if err := s.readReassignments(ctx, b); err != nil && !isTimeout(err) {
 		return nil, err

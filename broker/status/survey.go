@@ -28,6 +28,9 @@ type Survey struct {
 	// Offline and Emptied cover all topics, and have none of their names.
 	Offline offline.Diagnosis `json:"offline,omitzero"`
 	Emptied []Emptied         `json:"emptied,omitempty"`
+	// These are as in Cluster.
+	AutomaticRecovery *AutomaticRecovery `json:"automaticRecovery,omitempty"`
+	VolumesAtRisk     map[int32][]string `json:"volumesAtRisk,omitempty"`
 }
 
 // NodeReport is what a node knows about itself.
@@ -40,7 +43,8 @@ type NodeReport struct {
 	// Split completes "This broker ..." if brokers with the same ZooKeeper are not one cluster.
 	Split string `json:"split,omitempty"`
 	// SetAside are the directories in which the node keeps its data of clusters that it has left.
-	SetAside []string `json:"setAside,omitempty"`
+	SetAside      []string `json:"setAside,omitempty"`
+	SetAsideBytes *int64   `json:"setAsideBytes,omitempty"` // nil if unknown
 }
 
 func newSurveyRequest() *kmsg.DescribeQuorumRequest {

@@ -29,6 +29,15 @@ var Names = []Name{
 	MixedPartitioners, ProducerChurn, ExpiredOnArrival,
 }
 
+// The names of the findings about lost data, which concern the cluster. Clients derive them in broker/status. They are not in
+// Names, because they have their own log lines and metrics.
+const (
+	LostPartitions    Name = "lost-partitions"
+	AutomaticRecovery Name = "automatic-recovery"
+	SetAsideData      Name = "set-aside-data"
+	ContinueOnVolumes Name = "continue-on-volumes"
+)
+
 // Severity says whether a finding is a mistake, or may be intended.
 type Severity string
 
@@ -41,7 +50,7 @@ const (
 	Fact Severity = "fact"
 )
 
-// Finding is a problem of a client. It concerns a group, a topic, or both.
+// Finding is a problem of a client. It concerns a group, a topic, or both. One about lost data concerns neither.
 //
 // Group, Topic and TransactionalID decide who may see it, so Evidence names none of them. Text from
 // clients is quoted in Evidence, but not in these fields.
@@ -56,7 +65,7 @@ type Finding struct {
 	Instance  string    `json:"instance,omitempty"`
 	Evidence  string    `json:"evidence"`
 	Fix       string    `json:"fix"`
-	FirstSeen time.Time `json:"firstSeen"`
+	FirstSeen time.Time `json:"firstSeen,omitzero"`
 	LastSeen  time.Time `json:"lastSeen"`
 }
 

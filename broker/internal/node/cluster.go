@@ -55,10 +55,10 @@ type cluster struct {
 	startedEmpty  bool
 	isInZooKeeper bool // see registerInZooKeeper
 	kafkaReports  brokerReports
-	othersOnce    sync.Once                // see startClusterParts
-	outdated      atomic.Bool              // see setOutdated
-	setAside      atomic.Pointer[[]string] // see reportLostData
-	abortStart    context.CancelCauseFunc  // ends a start that is in progress
+	othersOnce    sync.Once                    // see startClusterParts
+	outdated      atomic.Bool                  // see setOutdated
+	setAside      atomic.Pointer[setAsideData] // see reportLostData
+	abortStart    context.CancelCauseFunc      // ends a start that is in progress
 }
 
 // clusterHooks are what the cluster part needs from the serving part.

@@ -154,8 +154,8 @@ func (n *Node) nodeReport() status.NodeReport {
 	}
 	r.Health, r.Unreachable = n.storage.health(), n.cluster.unreachable()
 	r.Split = n.zooKeeper.Split(len(n.cluster.raft.Image().Brokers()))
-	if paths := n.cluster.setAside.Load(); paths != nil {
-		r.SetAside = *paths
+	if aside := n.cluster.setAside.Load(); aside != nil {
+		r.SetAside, r.SetAsideBytes = aside.paths, aside.bytes
 	}
 	const maxNamed = 10
 	for _, id := range n.storage.replicas.Damaged() {

@@ -1,33 +1,63 @@
 package node
 
 import (
+	"errors"
+	"slices"
 	"time"
 
+	"weir/broker/datadir"
 	"weir/controller"
 	"weir/internal/steady"
+	"weir/wal"
 )
 
-// reportLostData logs the policy and the data that is set aside. It keeps that list current in the background,
-// because a status report must not wait for a disk.
+// setAsideData is what a node keeps of the clusters that it has left.
+type setAsideData struct {
+	paths []string
+	bytes *int64 // nil if unknown
+}
+
+// reportLostData logs the policy and the data that is set aside. It keeps cl.setAside current in the background,
+// because a report must not wait for a disk. Data is set aside only between runs, so during one it can only shrink.
 func (cl *cluster) reportLostData() {
 	policy, meaning := cl.raft.Image().LostDataPolicy(cl.settings), "if nodes lose their data, the cluster waits for an operator"
-	if policy == controller.ContinueWithoutData {
-		meaning = "if nodes lose their data, the cluster continues without it; set wait in production"
+	if cl.settings.String("lost.data.policy") == string(controller.ContinueWithoutData) {
+		meaning = "if nodes lose their data, the cluster continues without it, even if a volume is merely not mounted"
+	} else if policy == controller.ContinueWithoutData {
+		meaning = "by default, the cluster continues without a container's own files, a tmpfs or an anonymous volume"
 	}
 	cl.log.Info("lost.data.policy=" + string(policy) + ": " + meaning)
 	aside := cl.storage.aside()
-	paths, _ := aside.List() // an unreadable directory is reported as offline
+	paths, err := aside.List() // an unreadable directory is reported as offline
 	if len(paths) == 0 {
+		cl.setAside.Store(measureSetAside(aside, nil, err))
 		return
 	}
 	cl.log.Warn("this node keeps data of an earlier cluster; to get it back or free its space, see docs/lost-data.md", "paths", paths)
-	cl.setAside.Store(new(paths))
+	cl.setAside.Store(&setAsideData{paths: paths})
 	cl.tasks.start(func() {
-		for len(paths) > 0 && steady.Sleep(cl.ctx, steady.Align(5*time.Second)) == nil {
-			if now, err := aside.List(); err == nil {
-				paths = now
-				cl.setAside.Store(&now)
+		const interval, roundsPerWalk = 5 * time.Second, 12 // a walk stats every file
+		for round := 0; ; round++ {
+			paths, err := aside.List()
+			if round%roundsPerWalk == 0 || !slices.Equal(paths, cl.setAside.Load().paths) {
+				cl.setAside.Store(measureSetAside(aside, paths, err))
+			}
+			if last := cl.setAside.Load(); len(last.paths) == 0 && last.bytes != nil || steady.Sleep(cl.ctx, steady.Align(interval)) != nil {
+				return
 			}
 		}
 	})
+}
+
+// measureSetAside takes the results of aside.List. An unreadable directory neither hides the others' bytes, nor counts as empty.
+func measureSetAside(aside datadir.Aside, paths []string, err error) *setAsideData {
+	var total int64
+	for _, path := range paths {
+		size, failed := wal.TreeSize(aside.FS, path)
+		total, err = total+size, errors.Join(err, failed)
+	}
+	if err != nil && total == 0 {
+		return &setAsideData{paths: paths}
+	}
+	return &setAsideData{paths, &total}
 }
