@@ -46,6 +46,7 @@ type Snapshot struct {
 	Unreachable []reach.Failure
 
 	WaitingRepairs controller.WaitingRepairs
+	SetAsideBytes  *int64 // nil if unknown
 
 	Voters        []int32
 	Certificates  []Certificate

@@ -95,7 +95,8 @@ var weirFamilies = slices.Concat([]Family{
 				}
 			}
 		}},
-}, memoryFamilies, budgetFamilies, weirHealth, weirTopics, weirPartitions, weirRepairs, weirCluster, weirGroups, weirFindings, weirClients)
+}, memoryFamilies, budgetFamilies, weirHealth, weirTopics, weirPartitions, weirRepairs, weirCluster, weirLostData,
+	weirGroups, weirFindings, weirClients)
 
 func spanCount(count func(n *Spans) int64) func(p *page, s *Snapshot) {
 	return func(p *page, s *Snapshot) {

@@ -44,6 +44,27 @@ groups:
         annotations:
           summary: an unclean leader election took place
           description: The new leader was not in sync, so acknowledged records may be lost. Investigate before you restart the old leader.
+      # The next two compare times, so they also fire if the first scrape follows the event. They resolve
+      # after a day. The ranges keep them firing while nodes restart, or if the topic is deleted.
+      - alert: WeirRecordsLost
+        expr: time() - max by (job) (max_over_time(weir_cluster_last_loss_timestamp_seconds[1d])) < 24 * 3600
+        labels: {severity: critical}
+        annotations:
+          summary: partitions have continued without their data
+          description: A data directory was given up, so acknowledged records may be lost. weir doctor has the details. Keep the old volume.
+      - alert: WeirAutomaticRecovery
+        expr: time() - max by (job) (max_over_time(weir_cluster_last_automatic_recovery_timestamp_seconds[1d])) < 24 * 3600
+        labels: {severity: warning}
+        annotations:
+          summary: the cluster has recovered from a lost metadata quorum
+          description: Voters returned without their data. Check the last changes of topics, configs, ACLs and users.
+      - alert: WeirDataSetAside
+        expr: weir_set_aside_bytes > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} keeps {{ $value | humanize }}B of a cluster that it has left"
+          description: No retention applies to it. weir doctor names the directories. Get the data back, or remove them.
       - alert: WeirLogDirOffline
         expr: weir_log_dir_online == 0
         for: 1m

@@ -250,3 +250,44 @@ tests:
               summary: "the repair of 6 partitions is waiting: disk_space"
               description: Their replicas are not being rebuilt or moved. weir cluster status says what does not fit, or why automatic moves are paused.
       - {eval_time: 28m, alertname: WeirRepairWaiting, exp_alerts: []}
+  - name: records are lost an hour before the first scrape, and their topic is deleted
+    interval: 1m
+    input_series:
+      - {series: 'weir_cluster_last_loss_timestamp_seconds{job="weir",instance="a"}', values: _x61 60x10}
+      - {series: 'weir_cluster_last_loss_timestamp_seconds{job="weir",instance="b"}', values: _x61 60x10}
+    alert_rule_test:
+      - eval_time: 62m
+        alertname: WeirRecordsLost
+        exp_alerts: &recordsLost
+          - exp_labels: {job: weir, severity: critical}
+            exp_annotations:
+              summary: partitions have continued without their data
+              description: A data directory was given up, so acknowledged records may be lost. weir doctor has the details. Keep the old volume.
+      - {eval_time: 23h, alertname: WeirRecordsLost, exp_alerts: *recordsLost}
+      - {eval_time: 24h2m, alertname: WeirRecordsLost, exp_alerts: []}
+  - name: an automatic recovery precedes the first scrape, and stays in the metrics
+    interval: 1m
+    input_series:
+      - {series: 'weir_cluster_last_automatic_recovery_timestamp_seconds{job="weir",instance="a"}', values: _x61 60x1500}
+    alert_rule_test:
+      - eval_time: 62m
+        alertname: WeirAutomaticRecovery
+        exp_alerts:
+          - exp_labels: {job: weir, severity: warning}
+            exp_annotations:
+              summary: the cluster has recovered from a lost metadata quorum
+              description: Voters returned without their data. Check the last changes of topics, configs, ACLs and users.
+      - {eval_time: 24h2m, alertname: WeirAutomaticRecovery, exp_alerts: []}
+  - name: set-aside data is removed
+    interval: 1m
+    input_series:
+      - {series: 'weir_set_aside_bytes{job="weir",instance="a"}', values: 12000000x20 0x5}
+    alert_rule_test:
+      - eval_time: 16m
+        alertname: WeirDataSetAside
+        exp_alerts:
+          - exp_labels: {job: weir, instance: a, severity: warning}
+            exp_annotations:
+              summary: a keeps 12MB of a cluster that it has left
+              description: No retention applies to it. weir doctor names the directories. Get the data back, or remove them.
+      - {eval_time: 22m, alertname: WeirDataSetAside, exp_alerts: []}

@@ -33,6 +33,9 @@ func (n *Node) WriteMetrics(ctx context.Context, w io.Writer) error {
 		FetchSessions:  n.serving.api.Sessions.Len(),
 		OmitPartitions: !n.settings.Bool("metrics.partitions.enable"),
 	}
+	if aside := n.cluster.setAside.Load(); aside != nil {
+		s.SetAsideBytes = aside.bytes
+	}
 	id, epoch, ok := n.cluster.raft.Leader()
 	if ok {
 		s.Leader = id
