@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"weir/broker/status"
 	"weir/client"
 	"weir/internal/findings"
 )
@@ -79,10 +80,11 @@ func (f *findingsCache) start(c *client.Client) {
 
 // findingsView is a list of findings on a page.
 type findingsView struct {
-	Rows        []findings.Finding
-	Hidden      int    // rows that did not fit
-	Missing     string // why the list may be incomplete, or ""
-	Unsupported bool   // the cluster reports no findings
+	Rows          []findings.Finding
+	Hidden        int    // rows that did not fit
+	Missing       string // why the list may be incomplete, or ""
+	Unsupported   bool   // the cluster reports no findings
+	LossesUnknown bool   // no broker has made a survey
 }
 
 // view waits for the result, and returns at most limit of the wanted findings.
@@ -130,6 +132,11 @@ func (q *findingsRequest) forList(ctx context.Context) (report findings.Report, 
 }
 
 func showFindings(k *cluster, r *http.Request) (*page, error) {
-	v := k.requestFindings(r).view(r.Context(), listLength, func(r findings.Report) []findings.Finding { return r.All })
+	q := k.requestFindings(r)
+	_, state, err := k.ReadCluster(r.Context())
+	v := q.view(r.Context(), listLength, func(r findings.Report) []findings.Finding { return r.All })
+	if v.LossesUnknown = err != nil || state.Totals == nil; !v.LossesUnknown {
+		v.Rows = append(status.LostDataFindings(&state.Cluster, time.Now()), v.Rows...)
+	}
 	return &page{Template: "findings", Title: "Findings", Section: "findings", Data: v}, nil
 }

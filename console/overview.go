@@ -16,6 +16,7 @@ import (
 	"weir/broker/metrics"
 	"weir/broker/status"
 	"weir/client"
+	"weir/internal/findings"
 	"weir/internal/permits"
 )
 
@@ -37,6 +38,9 @@ func (r topicRow) HasSchemas() bool { return r.Name == client.DefaultSchemaTopic
 
 // Registered returns the number of running brokers and of stopped brokers that still have replicas.
 func (o *overview) Registered() int { return o.Brokers + o.Missing }
+
+// LostData returns the findings about lost data.
+func (o *overview) LostData() []findings.Finding { return status.LostDataFindings(&o.Nodes, o.At) }
 
 // overview is the state of a cluster at one time.
 type overview struct {

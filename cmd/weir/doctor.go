@@ -36,8 +36,8 @@ it where the client runs. With Describe on a Weir cluster, it also reports damag
 brokers that share a ZooKeeper but not a cluster. The exit code is 0 if there is no problem, and
 1 otherwise.
 
-Finally, it prints findings: client mistakes, such as a consumer that skips records. They never
-affect the exit code.`,
+Finally, it prints findings: lost or set-aside data, automatic recoveries, and client mistakes,
+such as a consumer that skips records. They never affect the exit code.`,
 		Example: `  weir doctor
   weir doctor kafka.example.com:9093 --command-config client.properties --topic orders`,
 		Args: cobra.MaximumNArgs(1),

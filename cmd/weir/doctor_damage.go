@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"weir/broker/status"
 	"weir/cmd/weir/commands"
@@ -15,19 +16,29 @@ import (
 	"weir/protocol"
 )
 
-// readDamage returns a problem for each broker with damage that may affect the clients of a topic, or
-// any client for "", and for each broker that is split from the others of its ZooKeeper.
-func readDamage(ctx context.Context, b status.Requester, topic string) (problems []doctor.Problem, err error) {
+// readSurvey adds what the nodes report about damage and lost data that may affect the clients of a topic, or any client for "".
+func (r *findingsReport) readSurvey(ctx context.Context, b status.Requester, topic string) {
 	survey, err := status.ReadSurvey(ctx, b)
 	if errors.Is(err, protocol.ClusterAuthorizationFailed) {
 		err = errors.New("the user lacks Describe on the cluster")
 	}
-	if survey == nil {
-		return nil, err
+	if r.damageUnknown = err; survey == nil {
+		return
 	}
+	lost, _ := status.ReadLostData(ctx, b, survey) // after an error, topics are counted as unlisted
+	lost.Emptied = slices.DeleteFunc(lost.Emptied, func(e status.Emptied) bool { return e.Topic != "" && !mayAffect(e.Topic, topic) })
+	r.damage, r.lost = damageOf(survey, topic), status.LostDataFindings(lost, time.Now())
+}
+
+// mayAffect reports whether the clients of topic depend on the topic with a name.
+func mayAffect(name, topic string) bool {
+	return topic == "" || name == topic || strings.HasPrefix(name, "__")
+}
+
+// damageOf returns a problem for each broker with damage, and for each broker that is split from the others of its ZooKeeper.
+func damageOf(survey *status.Survey, topic string) (problems []doctor.Problem) {
 	affects := func(partition string) bool {
-		name := partition[:max(strings.LastIndexByte(partition, '-'), 0)]
-		return topic == "" || name == topic || strings.HasPrefix(name, "__")
+		return mayAffect(partition[:max(strings.LastIndexByte(partition, '-'), 0)], topic)
 	}
 	for _, id := range slices.Sorted(maps.Keys(survey.Nodes)) {
 		if survey.Nodes[id] == nil {
@@ -54,5 +65,5 @@ func readDamage(ctx context.Context, b status.Requester, topic string) (problems
 				"and restore a backup or run weir check --give-up-damaged on its data directories.",
 		})
 	}
-	return problems, nil
+	return problems
 }

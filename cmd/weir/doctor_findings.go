@@ -26,7 +26,8 @@ type findingsReport struct {
 	isDerived bool  // the brokers report no findings
 
 	damage        []doctor.Problem
-	damageUnknown error
+	lost          []findings.Finding // about lost data
+	damageUnknown error              // lost is unknown too
 
 	offline        offline.Diagnosis // of the whole cluster
 	offsetsOffline []int32           // partitions of __consumer_offsets
@@ -60,7 +61,7 @@ func readFindings(
 	} else {
 		limited, cancel := context.WithTimeout(ctx, limit)
 		defer cancel()
-		r.damage, r.damageUnknown = readDamage(limited, c.Client.SeedBrokers()[0], topic)
+		r.readSurvey(limited, c.Client.SeedBrokers()[0], topic)
 		if r.offline = c.DiagnoseOffline(ctx); len(r.offline.WithoutDir) > 0 {
 			r.offsetsOffline, _ = c.OfflineCoordinators(limited)
 		}
@@ -104,7 +105,8 @@ func (r findingsReport) gaps(aboutGroups int) (lines []string) {
 		lines = append(lines, "Findings may be missing: "+r.missing.Error())
 	}
 	if r.damageUnknown != nil {
-		lines = append(lines, "Damaged replicas were not checked: "+r.damageUnknown.Error())
+		lines = append(lines, "Damaged replicas were not checked: "+r.damageUnknown.Error(),
+			"Lost and set-aside data were not checked either.")
 	}
 	if aboutGroups > 0 {
 		lines = append(lines, fmt.Sprintf("Findings about whole groups: %d. Run the doctor without --topic to see them.", aboutGroups))
@@ -124,6 +126,9 @@ func (r findingsReport) print(out io.Writer, topic string) {
 	}
 	selected, aboutGroups := r.about(topic)
 	found, facts := findings.Split(selected)
+	if len(r.lost) > 0 {
+		fmt.Fprintf(out, "\nFindings about lost data:\n%s", commands.FormatFindings(r.lost))
+	}
 	switch {
 	case len(found) > 0:
 		fmt.Fprintf(out, "\nFindings about %s:\n%s\n", scope, commands.FormatFindings(found))

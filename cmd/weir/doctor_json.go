@@ -46,7 +46,7 @@ func printDoctorJSON(out io.Writer, contacts []doctor.Contact, problems []doctor
 		j.Incomplete = append(j.Incomplete, "No broker was reached, so findings and damaged replicas were not checked.")
 	} else {
 		selected, aboutGroups := r.about(topic)
-		j.Findings, j.Incomplete = append(j.Findings, selected...), append(j.Incomplete, r.gaps(aboutGroups)...)
+		j.Findings, j.Incomplete = append(append(j.Findings, r.lost...), selected...), append(j.Incomplete, r.gaps(aboutGroups)...)
 	}
 	e := json.NewEncoder(out)
 	e.SetIndent("", "  ")

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/broker/brokertest"
+	"weir/broker/status"
 	"weir/doctor"
 	"weir/internal/testport"
 	"weir/internal/testwait"
@@ -36,7 +37,7 @@ func TestBrokerWithStandIn(t *testing.T) {
 	defer c.Close()
 
 	testwait.Condition(t, "the doctor reports that the broker is alone", func() bool {
-		found := must(readDamage(ctx, c.SeedBrokers()[0], ""))
+		found := damageOf(must(status.ReadSurvey(ctx, c.SeedBrokers()[0])), "")
 		return len(found) == 1 && found[0].Cause == doctor.ClusterSplit && strings.Contains(found[0].What, "stand-in")
 	})
 

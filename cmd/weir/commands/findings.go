@@ -15,8 +15,8 @@ import (
 func FormatFindings(all []findings.Finding) string {
 	var b strings.Builder
 	for _, f := range all {
-		fmt.Fprintf(&b, "\n%s\n  %s\n  %s\n", escapeHidden(fmt.Sprintf("%s %s (%s)", f.Severity, f.Name, f.Subject())),
-			escapeHidden(f.Evidence), escapeHidden(f.Fix))
+		title := strings.TrimSuffix(fmt.Sprintf("%s %s (%s)", f.Severity, f.Name, f.Subject()), " ()")
+		fmt.Fprintf(&b, "\n%s\n  %s\n  %s\n", escapeHidden(title), escapeHidden(f.Evidence), escapeHidden(f.Fix))
 	}
 	return b.String()
 }
