@@ -78,7 +78,7 @@ func describeCluster(s *Server, c *Call, q *kmsg.DescribeClusterRequest) (Respon
 		report.Broker, report.IsUnused = s.NodeID, report.Topic != "" && s.Image().Topic(report.Topic) == nil
 		tagged.SetJSON(&resp.UnknownTags, protocol.RegistryTag, report)
 	}
-	known := nodes(s.Image(), c.Session.ListenerName, q.IncludeFencedBrokers)
+	known := s.listedNodes(s.Image(), c.Session.ListenerName, q.IncludeFencedBrokers)
 	for _, n := range known {
 		b := kmsg.NewDescribeClusterResponseBroker()
 		b.NodeID = n.ID

@@ -67,7 +67,7 @@ func (a *metadataAnswer) decoded() kmsg.Response {
 // response builds the response from the image.
 func (w *metadataWork) response() Response {
 	resp := w.resp
-	alive := nodes(w.img, w.who.ListenerName, false)
+	alive := w.s.listedNodes(w.img, w.who.ListenerName, false)
 	resp.Brokers = make([]kmsg.MetadataResponseBroker, 0, len(alive))
 	for _, n := range alive {
 		b := kmsg.NewMetadataResponseBroker()
@@ -90,6 +90,9 @@ func (w *metadataWork) count() int {
 // topics calls add for each topic of the response. Existing topics come before unknown ones. The
 // partitions are valid until add returns.
 func (w *metadataWork) topics(add func(t kmsg.MetadataResponseTopic)) {
+	if w.s.Starting != nil {
+		add = withoutLeaders(add)
+	}
 	for _, id := range w.unknownIDs {
 		t := kmsg.NewMetadataResponseTopic()
 		t.ErrorCode = int16(protocol.UnknownTopicID)

@@ -58,6 +58,9 @@ func (s *Server) nearbyBrokers(o *fetchOp, rack string) []int32 {
 // broker forwards such requests. Clients repeat their request while the id is -1 or not in the list
 // of brokers.
 func (s *Server) controllerID(alive []node) int32 {
+	if s.Starting != nil {
+		return -1
+	}
 	has := func(id int32) bool {
 		return id >= 0 && slices.ContainsFunc(alive, func(n node) bool {
 			return n.ID == id && !n.Fenced

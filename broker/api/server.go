@@ -127,6 +127,10 @@ type Server struct {
 	// Release is the release of Kafka that the broker emulates, or nil.
 	Release *release.Release
 
+	// Starting is this broker while it waits for other nodes, and otherwise nil. Image may then be outdated or
+	// empty, and only the keys of ServedEarly work.
+	Starting *controller.Broker
+
 	versions  versionsCache
 	protocols groupProtocols
 	producers producerIDs

@@ -74,6 +74,9 @@ func (c *conn) passRelay() bool {
 	if first, err := c.reader.peekByte(); err != nil || first != login.RelayPrefix {
 		return false // the first read of a request finds the same error
 	}
+	if c.isEarly() && !c.waitForBroker(false) {
+		return true
+	}
 	var serve func(net.Conn, login.Caller)
 	var who login.Caller
 	_ = c.nc.SetDeadline(time.Now().Add(loginTimeout)) // a read reports a closed connection

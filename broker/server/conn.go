@@ -32,7 +32,8 @@ import (
 // the order of the requests.
 type conn struct {
 	srv             *Server
-	api             *api.Server     // nil until the broker is ready
+	api             *api.Server     // nil until the broker is ready, or responds early
+	keepOpen        func() bool     // undoes closeAtStart, unless it is too late; may be nil
 	nc              net.Conn        // the socket, also under TLS
 	tls             *tls.Conn       // nil: the listener has no TLS
 	security        *login.Listener // nil: a PLAINTEXT listener
@@ -161,29 +162,38 @@ func (c *conn) prepare() bool {
 		return false
 	}
 	if _, isCaller := c.nc.(*callerConn); isCaller {
-		return c.waitForBroker()
+		return c.waitForBroker(false)
 	}
-	return !c.passStream() && c.waitForBroker() && !c.passRelay()
+	return !c.passStream() && (c.api != nil || c.waitForBroker(c.login == nil)) && !c.passRelay()
 }
 
-// waitForBroker waits until the broker can answer clients. It returns false when the connection is
-// closed.
+// waitForBroker waits until the broker can answer clients, or with orEarly until it responds early. It
+// returns false when the connection is closed.
 //
 // A client that speaks TLS on a listener without it need not wait, because serve disconnects it. It
 // may be another node, which then tries without TLS.
-func (c *conn) waitForBroker() bool {
+func (c *conn) waitForBroker(orEarly bool) bool {
 	select {
 	case <-c.srv.ready:
+		c.api = c.srv.api
+		return true
 	default:
 		if k := c.admission.candidate; k != nil { // it would keep its place from the nodes that readiness needs
 			c.reject(k.reason)
 			return false
 		}
-		if c.security == nil && c.reader.beginsTLS() {
+		if c.api == nil && c.security == nil && c.reader.beginsTLS() {
 			return true
 		}
 	}
+	var early <-chan struct{}
+	if orEarly && !c.session.OnController {
+		early = c.srv.earlyReady
+	}
 	select {
+	case <-early:
+		c.api = c.srv.earlyAPI
+		return true
 	case <-c.srv.ready:
 		c.api = c.srv.api
 		return true
@@ -359,6 +369,11 @@ func (c *conn) handleRequest(frame []byte) error {
 	if err != nil {
 		return err
 	}
+	if c.isEarly() {
+		if err := c.awaitHandlers(h); err != nil {
+			return err
+		}
+	}
 	if c.admission.candidate != nil {
 		if err := c.judgeCandidate(h); err != nil {
 			return err
@@ -392,7 +407,9 @@ func (c *conn) handleRequest(frame []byte) error {
 	}
 	var refused error
 	if c.login != nil {
-		refused = c.login.finishRequest(resp)
+		if refused = c.login.finishRequest(resp); refused != nil && c.isEarly() {
+			return refused
+		}
 	}
 	q := queuedResponse{
 		trace:       c.trace,
@@ -426,6 +443,9 @@ func (c *conn) handleRequest(frame []byte) error {
 	}
 	if err := c.respond(q); err != nil {
 		return err
+	}
+	if c.isEarly() && needsMetadata(h.Key) {
+		c.closeAtStart()
 	}
 	return refused
 }

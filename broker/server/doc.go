@@ -14,6 +14,7 @@
 //     connection or identifies the client belongs there.
 //   - conn.handleRequest decodes one request and calls its handler. Handlers see the session, so a
 //     principal that changes during a login counts from the next request on.
+//   - early.go responds to health checks while the broker waits for other nodes.
 //   - request_order.go decides when the next request may start.
 //   - response_queue.go holds the responses that wait for an earlier one.
 //   - idle_stacks.go saves memory and time while there are thousands of connections.

@@ -108,7 +108,7 @@ func (c *conn) answerLoginRequest() error {
 	// Nodes do not ask for versions, which only a broker that is ready can answer.
 	node := string(h.ClientID) == login.NodeClientID && h.Key != int16(kmsg.ApiVersions)
 	if c.api == nil && !node {
-		if !c.waitForBroker() {
+		if !c.waitForBroker(isServedEarly(h)) {
 			return net.ErrClosed
 		}
 		c.nc.SetDeadline(time.Now().Add(loginTimeout))
@@ -129,7 +129,7 @@ func (c *conn) logRefusal(err error) {
 	switch {
 	case c.ctx.Err() != nil || errors.Is(err, net.ErrClosed):
 		return
-	case errors.Is(err, errNodeLogin):
+	case errors.Is(err, errNodeLogin) || errors.Is(err, errEarlyLogin):
 		c.srv.log.Debug(err.Error(), "remote", c.nc.RemoteAddr().String(),
 			"listener", c.session.ListenerName)
 		return

@@ -65,6 +65,7 @@ type Server struct {
 	Tap trace.Tap // copies the requests of a watched client to its watchers
 
 	api           *api.Server  // set before ready is closed
+	earlyAPI      *api.Server  // set before earlyReady is closed
 	entries       []*api.Entry // by key
 	streams       Streams
 	listeners     []*Listener
@@ -85,6 +86,7 @@ type Server struct {
 	ctx           context.Context
 	cancel        context.CancelFunc
 	ready         chan struct{} // closed by Serve
+	earlyReady    chan struct{} // closed by ServeEarly
 	crowdSize     int32         // the constant crowdSize, except in tests
 	readyConns    chan *conn    // connections of a crowd that have a request
 	spareCount    atomic.Int32  // goroutines that receive from readyConns
@@ -142,6 +144,7 @@ func newServer(c Config) *Server {
 		maxIdle:       c.Settings.Duration("connections.max.idle.ms"),
 		conns:         map[*conn]struct{}{},
 		ready:         make(chan struct{}),
+		earlyReady:    make(chan struct{}),
 		crowdSize:     crowdSize,
 		readyConns:    make(chan *conn),
 		queuedConns:   make(chan *conn),

@@ -30,7 +30,6 @@ type Join = func(addresses []string) (done bool, err error)
 func (p *Place) Meet(ctx context.Context, join Join) (joined bool, err error) {
 	var (
 		members  []string // as last seen, because joining does not need ZooKeeper
-		sawClaim bool
 		waitsFor error
 		limit    = p.cfg.ConnectionTimeout
 	)
@@ -49,7 +48,7 @@ func (p *Place) Meet(ctx context.Context, join Join) (joined bool, err error) {
 		case ctx.Err() != nil:
 			return false, fmt.Errorf("cannot find a cluster through zookeeper.connect=%s: %w", p.cfg.Connect,
 				errors.Join(context.Cause(ctx), waitsFor))
-		case err != nil && sawClaim:
+		case err != nil && p.HasSeenClaim():
 			waitsFor = fmt.Errorf("another broker has claimed the cluster, so start ZooKeeper or set cluster.join: %w", err)
 		case err != nil:
 			if errors.Is(err, zookeeper.ErrUnusable) || time.Since(reached) >= limit {
@@ -59,7 +58,8 @@ func (p *Place) Meet(ctx context.Context, join Join) (joined bool, err error) {
 			waitsFor = fmt.Errorf("without ZooKeeper, this broker starts alone after %v (zookeeper.connection.timeout.ms): %w",
 				limit, err)
 		case hasRival:
-			p.own.State, sawClaim = zookeeper.Empty, true
+			p.own.State = zookeeper.Empty
+			p.sawClaim.Store(true)
 			if len(members) == 0 { // otherwise the last attempt to join says more
 				waitsFor = fmt.Errorf("the broker at %s has claimed the cluster", rival.Address)
 			}
@@ -67,7 +67,7 @@ func (p *Place) Meet(ctx context.Context, join Join) (joined bool, err error) {
 			p.log.Info("no cluster is registered in ZooKeeper, so this broker bootstraps one")
 			return false, nil
 		case !isFirst:
-			sawClaim = true
+			p.sawClaim.Store(true)
 			waitsFor = fmt.Errorf("the broker at %s has registered earlier, and will bootstrap the cluster", others[0].Address)
 		case time.Since(failed) >= settleTime:
 			p.own.State = zookeeper.Claiming
@@ -102,6 +102,9 @@ func (p *Place) Meet(ctx context.Context, join Join) (joined bool, err error) {
 		_ = steady.Sleep(ctx, retryPause) // the next round notices an error
 	}
 }
+
+// HasSeenClaim reports whether Meet has seen a broker that has a cluster, or is about to bootstrap one.
+func (p *Place) HasSeenClaim() bool { return p != nil && p.sawClaim.Load() }
 
 // Companions returns the processes of the other brokers that Meet has seen last, without those of other
 // clusters.

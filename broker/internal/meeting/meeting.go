@@ -35,7 +35,7 @@ type Config struct {
 	Log       *slog.Logger
 }
 
-// Place is one broker's use of ZooKeeper. Seeds, AddressOf and Split may be called at any time,
+// Place is one broker's use of ZooKeeper. Seeds, AddressOf, HasSeenClaim and Split may be called at any time,
 // Companions after Meet, and the other methods one after another.
 type Place struct {
 	cfg    config.ZooKeeper
@@ -49,7 +49,8 @@ type Place struct {
 	companions []string             // see Companions
 	unknown    map[string]time.Time // by process, since when; see learn
 
-	known atomic.Pointer[knowledge]
+	known    atomic.Pointer[knowledge]
+	sawClaim atomic.Bool
 }
 
 // New returns nil if the broker does not use ZooKeeper. It does not connect yet.

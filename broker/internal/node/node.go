@@ -49,6 +49,9 @@ func (n *Node) openPorts(ctx context.Context) error {
 	}
 	n.cluster.openZooKeeper()
 	n.serving.acceptConnections()
+	if n.storage.starts {
+		n.serving.serveHealthChecks()
+	}
 	return nil
 }
 
