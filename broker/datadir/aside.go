@@ -35,6 +35,8 @@ type asidePlan struct {
 	From string // has the files that take their place; "" for none
 	// Except replaces To for the directories of other clusters. With "", a directory stays as it is.
 	Except map[string]string `json:",omitempty"`
+	// KeepsOwner leaves meta.properties in place.
+	KeepsOwner bool `json:",omitempty"`
 }
 
 func (p asidePlan) stays(dir string) bool {
@@ -240,7 +242,7 @@ func (a Aside) carryOut() error {
 	moving := slices.DeleteFunc(a.dirs(), plan.stays)
 	if plan.To != "" {
 		for _, dir := range moving {
-			if err := a.moveFiles(dir, filepath.Join(dir, asideName, cmp.Or(plan.Except[dir], plan.To)), dir); err != nil {
+			if err := a.moveFiles(dir, filepath.Join(dir, asideName, cmp.Or(plan.Except[dir], plan.To)), dir, plan.KeepsOwner); err != nil {
 				return err
 			}
 		}
@@ -251,7 +253,7 @@ func (a Aside) carryOut() error {
 		}
 		for _, dir := range moving {
 			kept := filepath.Join(dir, asideName, plan.From)
-			if err := a.moveFiles(kept, dir, dir); err != nil {
+			if err := a.moveFiles(kept, dir, dir, false); err != nil {
 				return err
 			}
 			_ = a.FS.Remove(kept) // it stays if it has other files
@@ -261,7 +263,7 @@ func (a Aside) carryOut() error {
 }
 
 // moveFiles durably moves a cluster's files within the data directory top.
-func (a Aside) moveFiles(from, to, top string) error {
+func (a Aside) moveFiles(from, to, top string, keepsOwner bool) error {
 	if err := errors.Join(a.FS.MkdirAll(from, 0o755), a.FS.MkdirAll(to, 0o755), a.FS.SyncDir(filepath.Join(top, asideName))); err != nil {
 		return err
 	}
@@ -270,7 +272,7 @@ func (a Aside) moveFiles(from, to, top string) error {
 		return err
 	}
 	for _, e := range entries {
-		if !direntry.KindOf(e).BelongsToCluster() {
+		if !direntry.KindOf(e).BelongsToCluster() || keepsOwner && e.Name() == ownerName {
 			continue
 		}
 		source, target := filepath.Join(from, e.Name()), filepath.Join(to, e.Name())

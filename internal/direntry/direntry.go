@@ -20,6 +20,8 @@ const (
 	WALCheckpoint   = "wal-checkpoint"
 	ScrubCheckpoint = "scrub-checkpoint"
 
+	UnconfirmedBootstrap = "bootstrap.unconfirmed"
+
 	BranchPoint     = "branch-point"
 	BranchCache     = "branch-cache"
 	BranchDeletions = "branch-deletions"
@@ -73,7 +75,7 @@ func (k Kind) BelongsToCluster() bool { return k >= Log }
 
 func kindOfFixed(name string) Kind {
 	switch name {
-	case Metadata, MetaProperties, CleanShutdown, Running, History, UnfinishedReset, WALCheckpoint, ScrubCheckpoint:
+	case Metadata, MetaProperties, CleanShutdown, Running, History, UnfinishedReset, WALCheckpoint, ScrubCheckpoint, UnconfirmedBootstrap:
 		return State
 	case BranchPoint, BranchCache, BranchDeletions, KafkaManifest, KafkaDeletions, KafkaIgnored:
 		return Source

@@ -23,7 +23,7 @@ func TestKindOf(t *testing.T) {
 		CutTail:      {log + ".1700000000000-cut/"},
 		DeletedLog:   {log + ".abcdef0123-delete/"},
 		State: {"__cluster_metadata/", "meta.properties", ".kafka_cleanshutdown", ".weir_running", ".weir_history",
-			"reset.unfinished", "wal-checkpoint", "scrub-checkpoint"},
+			"reset.unfinished", "wal-checkpoint", "scrub-checkpoint", "bootstrap.unconfirmed"},
 		Source: {"branch-point", "branch-cache/", "branch-deletions", "kafka-data", "kafka-deletions", "kafka-ignored"},
 	} {
 		stays := want == Foreign || want == Temporary || want == Local || want == SetAsideData || want == BesideKafka

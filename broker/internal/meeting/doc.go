@@ -11,7 +11,8 @@
 //  3. A claim is written before the list is read, and holds only if the list has no other claim or
 //     member. Of two claimants, at least the later one sees the other.
 //  4. A claim ends with its session, so it is confirmed in the same way after the bootstrap. Until
-//     then, the claimant serves no client, and nobody joins it.
+//     then, the claimant serves no client, and nobody joins it. If it stops before that,
+//     its next start discards the cluster, and is that of an empty broker.
 //  5. An empty broker starts alone if ZooKeeper is unusable or does not respond in time, but never
 //     after it has seen a claim, a member, or a broker that is ahead of it.
 //

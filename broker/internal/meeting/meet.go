@@ -65,7 +65,10 @@ func (p *Place) Meet(ctx context.Context, join Join) (joined bool, err error) {
 			}
 		case p.IsClaiming():
 			p.log.Info("no cluster is registered in ZooKeeper, so this broker bootstraps one")
-			return false, nil
+			if p.claimed != nil {
+				err = p.claimed()
+			}
+			return false, err
 		case !isFirst:
 			p.sawClaim.Store(true)
 			waitsFor = fmt.Errorf("the broker at %s has registered earlier, and will bootstrap the cluster", others[0].Address)
@@ -171,8 +174,8 @@ func (p *Place) Confirm(ctx context.Context, cluster string, node int32) error {
 		// A claimant without a cluster has not bootstrapped yet, and may still withdraw.
 		if rival.Cluster != "" || steady.Sleep(ctx, retryPause) != nil {
 			return remedy.With(fmt.Errorf("cannot confirm this broker's new cluster through zookeeper.connect=%s: %w. It has served "+
-				"no clients: empty its data directories, and start it again", p.cfg.Connect, err),
-				remedy.Empty{When: "To join the other brokers"})
+				"no clients: start it again, and it discards that cluster and looks for the other brokers", p.cfg.Connect, err),
+				remedy.Advice("Start this broker again with docker compose up -d."))
 		}
 	}
 }

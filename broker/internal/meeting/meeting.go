@@ -31,6 +31,7 @@ type Config struct {
 	Process   string         // differs at each start
 	LoginFile string         // for zookeeper.set.acl
 	Quorum    func() []int32 // the voters and observers, or nil until they are read
+	Claimed   func() error   // records a won claim durably, before Meet returns; may be nil
 	Dial      zookeeper.Dial
 	Log       *slog.Logger
 }
@@ -38,10 +39,11 @@ type Config struct {
 // Place is one broker's use of ZooKeeper. Seeds, AddressOf, HasSeenClaim and Split may be called at any time,
 // Companions after Meet, and the other methods one after another.
 type Place struct {
-	cfg    config.ZooKeeper
-	log    *slog.Logger
-	quorum func() []int32
-	open   func(context.Context) (session, error)
+	cfg     config.ZooKeeper
+	log     *slog.Logger
+	quorum  func() []int32
+	claimed func() error
+	open    func(context.Context) (session, error)
 
 	own        zookeeper.Broker
 	session    session              // or nil
@@ -59,7 +61,7 @@ func New(c Config) *Place {
 	if cfg.Connect == "" {
 		return nil
 	}
-	p := &Place{cfg: cfg, quorum: c.Quorum, log: c.Log.With("zookeeper.connect", cfg.Connect),
+	p := &Place{cfg: cfg, quorum: c.Quorum, claimed: c.Claimed, log: c.Log.With("zookeeper.connect", cfg.Connect),
 		own: zookeeper.Broker{State: zookeeper.Empty, Process: c.Process, Address: c.Address, Node: -1}}
 	p.known.Store(&knowledge{})
 	p.open = c.opener(cfg)

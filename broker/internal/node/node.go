@@ -41,6 +41,9 @@ func (n *Node) openPorts(ctx context.Context) error {
 	if err := n.serving.listen(ctx); err != nil {
 		return err
 	}
+	if err := n.storage.discardUnconfirmed(); err != nil {
+		return err
+	}
 	if err := n.storage.readDirs(); err != nil {
 		return err
 	}

@@ -2,18 +2,21 @@ package node
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"time"
 
 	"weir/broker/internal/meeting"
 	"weir/controller"
+	"weir/controller/raft"
 )
 
 // openZooKeeper prepares the use of ZooKeeper. The brokers of a broker.Cluster already know each other.
 func (cl *cluster) openZooKeeper() {
 	if cl.cfg.Peers == nil {
 		cl.zooKeeper = meeting.New(meeting.Config{Settings: cl.settings, Endpoints: cl.endpoints, Address: cl.calls.Address(),
-			Process: cl.incarnation.String(), LoginFile: cl.cfg.LoginFile, Dial: cl.cfg.Dial, Quorum: cl.quorumNodes, Log: cl.log})
+			Process: cl.incarnation.String(), LoginFile: cl.cfg.LoginFile, Dial: cl.cfg.Dial, Quorum: cl.quorumNodes, Log: cl.log,
+			Claimed: cl.storage.dirs.MarkUnconfirmed})
 	}
 }
 
@@ -50,19 +53,47 @@ func (cl *cluster) registerInZooKeeper() {
 
 // confirmBootstrap returns an error if ZooKeeper has meanwhile let another broker bootstrap the cluster.
 func (cl *cluster) confirmBootstrap(ctx context.Context) error {
-	if cl.zooKeeper == nil {
-		return nil
+	if !cl.isInZooKeeper && cl.zooKeeper.IsClaiming() {
+		if err := cl.zooKeeper.Confirm(ctx, cl.clusterID, cl.nodeID); err != nil {
+			return err
+		}
+	}
+	if err := cl.storage.dirs.MarkConfirmed(); err != nil || cl.zooKeeper == nil {
+		return err
 	}
 	if !cl.isInZooKeeper {
-		if cl.zooKeeper.IsClaiming() {
-			if err := cl.zooKeeper.Confirm(ctx, cl.clusterID, cl.nodeID); err != nil {
-				return err
-			}
-		}
 		cl.stayRegistered()
 	}
 	cl.awaitBrokers(ctx, cl.zooKeeper.Companions())
 	return nil
+}
+
+// discardUnconfirmed empties a starting node whose last run has bootstrapped a cluster without confirming it.
+func (st *storage) discardUnconfirmed() error {
+	if !st.starts || st.cfg.Departure != nil { // a departure sets the cluster aside itself
+		return nil
+	}
+	path, err := st.aside().DiscardUnconfirmed(st.cfg.Now(), mayHaveServed)
+	if err != nil {
+		return fmt.Errorf("cannot set aside the cluster that ZooKeeper has not confirmed: %w; make this node's directories "+
+			"writable, or start it on empty ones", err)
+	}
+	if path != "" {
+		st.log.Warn("the last start has bootstrapped a cluster that ZooKeeper has not confirmed, so this broker starts empty. "+
+			"That cluster has served no clients, and its directory can be removed", "path", path)
+	}
+	return nil
+}
+
+// mayHaveServed reports whether an unconfirmed cluster has topics or other nodes. Clients can have reached it through
+// a node with cluster.join, or through an earlier release, which ignores the mark.
+func mayHaveServed(metadataPath string) bool {
+	stored, err := raft.Salvage(metadataPath, true)
+	if err != nil || len(stored.Servers) > 1 {
+		return true
+	}
+	img, err := stored.Image()
+	return err != nil || len(slices.Collect(img.Topics())) > 0
 }
 
 // maxCompanionWait limits awaitBrokers, because a broker that has started with this one may fail.
