@@ -153,6 +153,8 @@ func (c *Controller) NextDeadlineMs(m *Image) int64 {
 	for _, b := range m.brokers {
 		if s := c.sessions[b.ID]; s != nil && !b.Fenced {
 			next = min(next, s.lastMs+c.cfg.SessionTimeoutMs+1)
+		} else if !b.Fenced {
+			return 0 // Tick begins its session, which must expire even if no broker ever sends a heartbeat
 		}
 	}
 	return next
