@@ -454,3 +454,13 @@ func BenchmarkMetadata(b *testing.B) {
 		})
 	}
 }
+
+func TestMetadataNeverListsNoBroker(t *testing.T) {
+	w := newWorld(t)
+	for id := int32(1); id <= 2; id++ {
+		w.merge(&controller.RegisterBrokerRecord{BrokerID: id, BrokerEpoch: -1, Endpoints: w.img.Broker(id).Endpoints, Fenced: true})
+	}
+	if r := call[*kmsg.MetadataResponse](w, 12, &kmsg.MetadataRequest{}); len(r.Brokers) != 1 || r.Brokers[0].NodeID != 1 {
+		t.Errorf("got brokers %+v, want only this one", r.Brokers)
+	}
+}

@@ -91,7 +91,7 @@ func (w *metadataWork) count() int {
 // partitions are valid until add returns.
 func (w *metadataWork) topics(add func(t kmsg.MetadataResponseTopic)) {
 	if w.s.Starting != nil {
-		add = withoutLeaders(add)
+		add = withoutLeaders(w.s.NodeID, add)
 	}
 	for _, id := range w.unknownIDs {
 		t := kmsg.NewMetadataResponseTopic()
