@@ -130,7 +130,7 @@ var clusterTable = []Setting{
 			"lost. The others start without them."},
 	{Name: "lost.data.directories", Type: List, Honoured: true, Weir: true,
 		Doc: "The ids of data directories to give up, as the log or weir doctor names them. The cluster continues " +
-			"without these, whatever lost.data.policy says. No other directory is affected, so the config can stay."},
+			"without these, whatever lost.data.policy says. No other volume is affected, so the config can stay."},
 	{Name: "lost.data.policy", Type: String, Null: true, Honoured: true, Weir: true,
 		Rule: &Rule{Words: []string{"wait", "continue"}},
 		Doc: "What to do if nodes return without their data. wait leaves the decision to an operator. continue " +

@@ -83,6 +83,7 @@ func sourcesInImage(environ []string, file, sets config.Source) ([]config.Source
 	sources := append([]config.Source{temporary(string(first)), defaults(string(mounts),
 		append(given, sets)...)}, given...)
 	sources = append(sources, published(environ, file, env), sets)
+	sources = append([]config.Source{expendable(string(mounts), sources)}, sources...)
 	return withRedpanda(append(sources, reachable(networks(), append(given, sets))), redpanda, all)
 }
 

@@ -61,8 +61,8 @@ func CheckBatch(b []byte, about func(Record)) error {
 				about(rec)
 			}
 		case *ConfigRecord:
-			if bytes.Contains(b, []byte(originName)) {
-				if rec, err = DecodeRecord(b); err == nil && isOriginRecord(rec) {
+			if bytes.Contains(b, []byte(originName)) || bytes.Contains(b, []byte(storageName)) {
+				if rec, err = DecodeRecord(b); err == nil && isLineageRecord(rec) {
 					about(rec)
 				}
 			}

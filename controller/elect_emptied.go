@@ -9,12 +9,13 @@ import (
 	"weir/protocol"
 )
 
-// With lost.data.policy=continue, a partition without a leader gives up the directories that its brokers no longer have:
+// A partition without a leader continues without the directories that its brokers no longer have, if Image.GivesUp
+// allows that for each:
 //
 //  1. Every replica's broker is active, and has reported in the current leader epoch either the length of its log, or
 //     that none of its directories has the log. Silence and offline directories prove nothing.
 //  2. The longest log leads, and an empty one only if there is no other. A log in an unexpected directory may be an old
-//     copy, so it never leads. It may also be the current one, so the partition waits unless the leader covers it.
+//     copy, so it leads only if it is longer than all others. If it is neither that nor covered, the partition waits.
 //  3. No replica stays assigned to a missing directory, so a log that returns with one is never elected.
 //  4. The metadata records the loss before the election (losses.go).
 
@@ -36,6 +37,13 @@ func (m *brokerTable) IsDisplaced(p *Partition, broker int32) bool {
 	return p.Leader == noLeader && slices.Contains(p.Replicas, broker) && m.Active(broker) && !m.isLive(p, broker)
 }
 
+// AwaitsReturn reports whether a broker has the only replica of a partition, but not its directory. Any other log of it
+// there may then lead.
+func (m *Image) AwaitsReturn(id PartitionID, broker int32) bool {
+	p, b := m.Partition(id.Topic, id.Partition), m.Broker(broker)
+	return p != nil && b != nil && slices.Equal(p.Replicas, []int32{broker}) && !b.hasOnlineDir(p.directoryOf(broker)) && !m.isTiered(id.Topic)
+}
+
 // Displaced iterates over the partitions whose election may need a broker's MissingLog.
 func (m *Image) Displaced(broker int32) iter.Seq[PartitionID] {
 	return func(yield func(PartitionID) bool) {
@@ -53,10 +61,38 @@ func (m *Image) isTiered(topic protocol.UUID) bool {
 	return strings.EqualFold(m.Config(TopicConfig, m.TopicByID(topic).Name)["remote.storage.enable"], "true")
 }
 
-// continuesWithoutData reports whether the policy applies to a topic. A dedicated controller may not know of the bucket,
-// so a tiered topic needs an explicit policy.
-func (m *Image) continuesWithoutData(s *config.Static, topic protocol.UUID) bool {
-	return m.LostDataPolicy(s) == ContinueWithoutData && (!m.isTiered(topic) || s.String("lost.data.policy") != "")
+// lostDirs judges the missing directories of brokers for a node with some configs.
+type lostDirs struct {
+	*Image
+	settings *config.Static
+	records  map[int32]NodeStorage
+}
+
+func (m *Image) lostDirs(s *config.Static) lostDirs { return lostDirs{m, s, map[int32]NodeStorage{}} }
+
+func (l lostDirs) record(broker int32) NodeStorage {
+	if _, ok := l.records[broker]; !ok {
+		l.records[broker] = l.Storage(broker)
+	}
+	return l.records[broker]
+}
+
+// awaited returns the directories that may have records of a partition and are not given up, with their brokers.
+func (l lostDirs) awaited(topic protocol.UUID, p *Partition) map[string]int32 {
+	found := map[string]int32{}
+	for _, r := range p.Replicas {
+		missing := l.record(r).MissingDirs()
+		if !l.isLive(p, r) {
+			assigned, _ := l.record(r).Dir(p.directoryOf(r).String())
+			missing = append(missing, assigned)
+		}
+		for _, d := range missing {
+			if l.Active(r) && (!d.Unused || !d.Missing) && !l.GivesUp(l.settings, l.record(r), d.ID, l.isTiered(topic)) {
+				found[d.ID] = r
+			}
+		}
+	}
+	return found
 }
 
 // electEmptied applies the policy to the partitions in a report. It returns the lengths that it leaves to electLongest.
@@ -66,15 +102,17 @@ func (c *Controller) electEmptied(in Input, reported []LogLength) (records []Rec
 	}
 	m, e := in.Image, c.elections(in.Image)
 	var emptied []EmptiedPartition
-	seen := map[PartitionID]bool{}
+	seen, dirs := map[PartitionID]bool{}, m.lostDirs(c.cfg.Static)
 	for _, l := range reported {
 		id, p := l.PartitionID, m.Partition(l.Topic, l.Partition)
 		if p == nil || p.Leader != noLeader || seen[id] {
 			continue
 		}
 		seen[id] = true
-		if !m.continuesWithoutData(c.cfg.Static, id.Topic) || len(m.brokersWithoutLossLevel()) > 0 || !c.hasLostData(m, id, p) {
-			if !l.isMissing() {
+		if isLost := c.hasLostData(m, id, p); !isLost || len(m.brokersWithoutLossLevel()) > 0 || len(dirs.awaited(id.Topic, p)) > 0 {
+			// electLongest trusts the log of the last leader, even an empty one in a new directory.
+			isUnsafe := isLost && len(dirs.record(p.lastServing()).MissingDirs()) > 0 && e.newChange(id).election != electUnclean
+			if !l.isMissing() && !isUnsafe {
 				rest = append(rest, l)
 			}
 			continue
@@ -96,7 +134,7 @@ func (c *Controller) electEmptied(in Input, reported []LogLength) (records []Rec
 	if len(records) == 0 {
 		return nil, rest
 	}
-	c.because("brokers have returned on new log directories, and lost.data.policy is continue")
+	c.because("brokers have returned on other log directories, and the missing ones are given up (lost.data.policy)")
 	c.emptied = emptied
 	return append(m.lossRecords(emptied), records...), nil
 }
@@ -125,15 +163,30 @@ func (c *Controller) leaderAfterLoss(m *Image, id PartitionID, p *Partition) (le
 	if len(silent) > 0 {
 		return noLeader, false
 	}
-	for _, r := range exclude(p.Replicas, live...) {
+	displaced, returned := exclude(p.Replicas, live...), []int32{}
+	for _, r := range displaced {
 		s := c.sessions[r]
-		epoch, mayFollow := s.missing[id]
-		if l, ok := s.lengths[id]; ok && leader != noLeader {
-			epoch, mayFollow = l.LeaderEpoch, c.sessions[leader].lengths[id].covers(l)
+		epoch, hasReported := s.missing[id]
+		if l, ok := s.lengths[id]; ok {
+			epoch, hasReported, returned = l.LeaderEpoch, true, append(returned, r)
+			// The bucket may have abandoned the older part of such a log.
+			if !m.isTiered(id.Topic) && (leader == noLeader || l.isLonger(c.sessions[leader].lengths[id])) {
+				leader = r
+			}
 		}
-		if !mayFollow || epoch != p.LeaderEpoch || !s.allDirsOnline {
+		if !hasReported || epoch != p.LeaderEpoch || !s.allDirsOnline {
 			return noLeader, false
 		}
+	}
+	// Returned logs that end beyond another returned one become stray logs, but a live replica would be truncated.
+	followers := returned
+	if slices.Contains(returned, leader) {
+		followers = live
+	}
+	if slices.ContainsFunc(followers, func(r int32) bool {
+		return leader == noLeader || !c.sessions[leader].lengths[id].covers(c.sessions[r].lengths[id])
+	}) {
+		return noLeader, false
 	}
 	if leader != noLeader && c.sessions[leader].lengths[id].End > 0 {
 		return leader, true

@@ -108,6 +108,7 @@ func TestDisplacedLogYieldsOnlyIfCovered(t *testing.T) {
 	for other, leader := range map[LogLength]int32{
 		{LastEpoch: 5, End: 7}:                                1,
 		{LastEpoch: 6, End: 9}:                                1,
+		{LastEpoch: 5, End: 6}:                                0,
 		{LastEpoch: 6, End: 6}:                                -1,
 		{LastEpoch: 4, End: 9}:                                -1,
 		{LastEpoch: 5, End: 9, Damaged: 1}:                    -1,
@@ -116,8 +117,8 @@ func TestDisplacedLogYieldsOnlyIfCovered(t *testing.T) {
 		w := continuingCluster(t)
 		w.stopAll()
 		w.recreate(startOrders[0], [3]int64{renamed, 0, gone})
-		w.reportLength(0, LogLength{LastEpoch: 5, End: 7})
 		w.reportLength(1, other)
+		w.reportLength(0, LogLength{LastEpoch: 5, End: 7})
 		if got := w.part(0).Leader; got != leader {
 			t.Errorf("%+v: the leader is %d, want %d", other, got, leader)
 		}
@@ -134,10 +135,12 @@ func TestLossWaits(t *testing.T) {
 		prepare func(*world)
 		leader  int32
 	}{
-		"default":          {byDefault, func(*world) {}, 0},
-		"wait":             {"lost.data.policy=wait", func(*world) {}, -1},
-		"tiered, default":  {byDefault, tier, -1},
-		"tiered, explicit": {"lost.data.policy=continue", tier, 0},
+		"default":            {byDefault, func(*world) {}, 0},
+		"wait":               {"lost.data.policy=wait", func(*world) {}, -1},
+		"a volume":           {byDefault, func(w *world) { w.recordDirs(false, 1) }, -1},
+		"a volume, explicit": {"lost.data.policy=continue", func(w *world) { w.recordDirs(false, 1) }, 0},
+		"tiered, default":    {byDefault, tier, -1},
+		"tiered, explicit":   {"lost.data.policy=continue", tier, 0},
 		"older broker": {byDefault, func(w *world) {
 			w.commit([]Record{&RegisterBrokerRecord{BrokerID: 3, Fenced: true, Features: []FeatureRange{{RecoveryVersion, 0, 1}}}})
 		}, -1},
@@ -151,9 +154,11 @@ func TestLossWaits(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			w := currentCluster(t, "false")
 			w.commit(Origin{1, 1}.Records(Config{Static: staticOf(t, byDefault)}))
+			w.recordDirs(true, 0, 1, 2)
 			test.prepare(w)
 			w.stopAll()
 			w.recreate(startOrders[0], [3]int64{gone, gone, gone})
+			w.recordDirs(true, 0, 1, 2)
 			w.c.cfg.Static = staticOf(t, test.set)
 			d := w.m.WithPolicy(w.m.DiagnoseOffline(), w.c.cfg.Static)
 			if resumes := d.Continues && len(d.Outdated)+len(d.Down) == 0; resumes != (test.leader >= 0) {

@@ -20,7 +20,7 @@ import (
 //  2. If __transaction_state has lost records, it asks for an audit of the open transactions of all partitions.
 //  3. If a log has gone back in time, transactional ids get new producer ids, as after a recovery.
 //
-// Differs from Kafka: with lost.data.policy=continue, commits beyond the end of a partition that has lost records are
+// Differs from Kafka: if a partition continues without lost records (lost.data.policy), commits beyond its end are
 // limited to that end. Kafka keeps them, so groups can skip new records.
 
 // lossLevel is the level of RecoveryVersion with losses. At level 1, each end belongs to a recovery of all partitions.

@@ -24,8 +24,11 @@ type Origin struct {
 }
 
 // IsBefore orders origins by their age, so that two clusters agree on which one is new.
-func (o Origin) IsBefore(other Origin) bool {
-	return cmp.Or(cmp.Compare(o.CreatedMs, other.CreatedMs), cmp.Compare(o.ID, other.ID)) < 0
+func (o Origin) IsBefore(other Origin) bool { return o.Compare(other) < 0 }
+
+// Compare is IsBefore for sorting.
+func (o Origin) Compare(other Origin) int {
+	return cmp.Or(cmp.Compare(o.CreatedMs, other.CreatedMs), cmp.Compare(o.ID, other.ID))
 }
 
 // Records returns the records with which a node that bootstraps a cluster stores its origin.
@@ -37,10 +40,21 @@ func (o Origin) Records(cfg Config) []Record {
 	return records
 }
 
-// isOriginRecord reports whether a record is one of Origin.Records.
-func isOriginRecord(rec Record) bool {
+// isLineageRecord reports whether a record is one of Origin.Records, or stores a NodeStorage.
+func isLineageRecord(rec Record) bool {
 	c, ok := rec.(*ConfigRecord)
-	return ok && c.ResourceType == HistoryConfig && c.ResourceName == originName
+	return ok && c.ResourceType == HistoryConfig && (c.ResourceName == originName || c.ResourceName == storageName)
+}
+
+// IsUnused reports whether the cluster has no topics, ACLs or users.
+func (m *Image) IsUnused() bool {
+	for range m.ACLs() {
+		return false
+	}
+	for range m.SCRAMCredentials() {
+		return false
+	}
+	return m.NumTopics() == 0
 }
 
 // Origin returns the origin of the cluster.
@@ -66,21 +80,27 @@ const (
 func (m *Image) LostDataPolicy(s *config.Static) LostDataPolicy {
 	switch {
 	case s == nil:
-	case explicitPolicy(s) != "":
-		return explicitPolicy(s)
+	case ExplicitPolicy(s) != "":
+		return ExplicitPolicy(s)
 	case mayDefaultToContinue(s) && (m.ClusterID == "" || m.Config(HistoryConfig, originName)[policyKey] == string(ContinueWithoutData)):
 		return ContinueWithoutData
 	}
 	return WaitForData
 }
 
-func explicitPolicy(s *config.Static) LostDataPolicy {
+// ExplicitPolicy returns lost.data.policy, or "" if it is not set. s may be nil.
+func ExplicitPolicy(s *config.Static) LostDataPolicy {
 	if s == nil {
 		return ""
 	}
 	return LostDataPolicy(s.String("lost.data.policy"))
 }
 
+// IsInImage reports whether a node runs in the container image, outside Kubernetes.
+func IsInImage(s *config.Static) bool {
+	return s.String("internal.lost.data.policy.default") == string(ContinueWithoutData)
+}
+
 func mayDefaultToContinue(s *config.Static) bool {
-	return s.String("internal.lost.data.policy.default") == string(ContinueWithoutData) && !s.Bool("remote.log.storage.system.enable")
+	return IsInImage(s) && !s.Bool("remote.log.storage.system.enable")
 }

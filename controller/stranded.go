@@ -1,6 +1,7 @@
 package controller
 
 import (
+	"maps"
 	"slices"
 
 	"weir/config"
@@ -45,12 +46,17 @@ func (m *Image) WithPolicy(d offline.Diagnosis, s *config.Static) offline.Diagno
 	if len(d.WithoutDir) == 0 {
 		return d
 	}
-	d.Continues, d.Outdated = true, m.brokersWithoutLossLevel()
+	dirs, awaited := m.lostDirs(s), map[string]int32{}
 	for t := range m.Topics() {
-		if slices.ContainsFunc(t.Partitions, func(p *Partition) bool { return p.Leader == noLeader }) {
-			d.Continues = d.Continues && m.continuesWithoutData(s, t.ID)
+		for _, p := range t.Partitions {
+			if p.Leader == noLeader {
+				maps.Copy(awaited, dirs.awaited(t.ID, p))
+			}
 		}
 	}
+	d.Directories = slices.Sorted(maps.Keys(awaited))
+	d.WithoutDir = slices.Compact(slices.Sorted(slices.Values(slices.AppendSeq(slices.Clip(d.WithoutDir), maps.Values(awaited)))))
+	d.Continues, d.Outdated = len(d.Directories) == 0, m.brokersWithoutLossLevel()
 	return d
 }
 

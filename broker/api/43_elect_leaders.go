@@ -13,8 +13,8 @@ import (
 // Versions: 1 election type, a code for all (KIP-460) · 2 flexible.
 // Needs: ALTER on Cluster.
 // Differs from Kafka:
-//   - With lost.data.policy=wait, a partition whose replicas were all on replaced disks stays offline until a request for an
-//     unclean election. Kafka creates empty replicas by itself.
+//   - A partition whose replicas were all on replaced disks stays offline until those are given up (lost.data.policy), or until
+//     a request for an unclean election. Kafka creates empty replicas by itself.
 
 func electLeaders(s *Server, c *Call, q *kmsg.ElectLeadersRequest) (Response, error) {
 	partitions := 0

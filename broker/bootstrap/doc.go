@@ -6,7 +6,8 @@
 // controller.quorum.voters found their cluster together. Of the addresses in
 // controller.quorum.bootstrap.servers, the node with the first one in alphabetical order founds the
 // cluster. It does so when most of the listed nodes are running and none of them belongs to a
-// cluster. With controller.quorum.bootstrap.require.all, it waits for all of them.
+// cluster. With controller.quorum.bootstrap.require.all or an explicit lost.data.policy=wait, it
+// waits for all of them.
 //
 // Start with Find.
 package bootstrap

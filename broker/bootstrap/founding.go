@@ -9,14 +9,13 @@ import (
 	"net"
 	"slices"
 	"strconv"
-	"sync"
-	"sync/atomic"
 	"time"
 
 	"weir/broker/internal/lineage"
 	"weir/broker/quorum"
 	"weir/broker/rpc"
 	"weir/config"
+	"weir/controller"
 	"weir/controller/raft"
 	"weir/internal/resolve"
 	"weir/membership/stream"
@@ -40,12 +39,13 @@ type Config struct {
 	Log      *slog.Logger
 	Now      func() time.Time
 
-	// Join has members of the cluster for which the node has left its own. They take the place of its seeds.
+	// Join has members of the cluster for which the node has left its own. It then bootstraps none.
 	Join []string
-	// AwaitVoters returns when an empty static voter may take part in elections. It may be nil.
+	// AwaitVoters returns nil when an empty static voter may bootstrap a cluster with the others. It may be nil.
 	AwaitVoters func(ctx context.Context, others []string) error
-
-	reportedLoss time.Time // see askToJoin
+	// Await is called whenever no seed has admitted the node. It returns the members of the cluster that the node
+	// waits for, or a decision if it recovers that cluster. It may be nil.
+	Await func(ctx context.Context, seeds []string) (members []string, recovered *Founding, err error)
 }
 
 // Meet looks for a cluster that the settings do not name, and calls join with its addresses until join
@@ -82,15 +82,9 @@ func Find(ctx context.Context, c Config) (*Founding, error) {
 	if err := checkSingleServer(ctx, &c); err != nil {
 		return nil, err
 	}
-	isStatic := len(s.Voters()) > 1 && votes
-	if isStatic && c.AwaitVoters != nil {
-		if err := c.AwaitVoters(ctx, seeds.Others); err != nil {
-			return nil, err
-		}
-	}
 	switch {
-	case len(c.Join) > 0 && !isStatic:
-		return f, f.joinCluster(ctx, &c, c.Join, false)
+	case len(c.Join) > 0:
+		return f, f.joinCluster(ctx, &c, seeds.Others, false)
 	case len(s.List("cluster.join")) > 0:
 		if len(seeds.Others) == 0 {
 			return nil, fmt.Errorf("cluster.join=%s lists only this node: set it to the address of "+
@@ -103,11 +97,14 @@ func Find(ctx context.Context, c Config) (*Founding, error) {
 			f.foundAlone(&c)
 		}
 		return f, err
-	case isStatic && wasRecovered(ctx, c.Calls, seeds.Others):
-		return f, f.joinCluster(ctx, &c, seeds.Others, false)
-	case isStatic:
-		// as in Kafka, a voter that lost its disk starts too: without its vote, the cluster may
-		// have no majority
+	case len(s.Voters()) > 1 && votes:
+		if c.AwaitVoters != nil {
+			if err := c.AwaitVoters(ctx, seeds.Others); errors.Is(err, lineage.ErrMember) {
+				return f, f.joinCluster(ctx, &c, seeds.Others, false)
+			} else if err != nil {
+				return nil, err
+			}
+		}
 		f.How = raft.Together
 		for _, v := range s.Voters() {
 			f.Voters = append(f.Voters, raft.Server{
@@ -127,29 +124,13 @@ func Find(ctx context.Context, c Config) (*Founding, error) {
 		votes && !c.LostDisk && len(s.List("cluster.join")) == 0)
 }
 
-// wasRecovered reports whether one of the nodes belongs to a recovered cluster. Empty static voters are
-// a majority then, and would bootstrap a second cluster.
-func wasRecovered(ctx context.Context, calls *rpc.Calls, others []string) bool {
-	var recovered atomic.Bool
-	var all sync.WaitGroup
-	for _, address := range others {
-		all.Go(func() {
-			if who, err := calls.WhoIs(ctx, address); err == nil && who.Generation != 0 {
-				recovered.Store(true)
-			}
-		})
-	}
-	all.Wait()
-	return recovered.Load()
-}
-
 // isFirst reports whether this node has the first address of the seeds and may found their cluster.
 func isFirst(ctx context.Context, c *Config, seeds Seeds) bool {
 	all := slices.Compact(slices.Sorted(slices.Values(seeds.All)))
 	if !isOwnAddress(ctx, all[0], c.Endpoints) {
 		return false
 	}
-	if c.Settings.Bool(requireAll) {
+	if c.Settings.Bool(requireAll) || controller.ExplicitPolicy(c.Settings) == controller.WaitForData && len(seeds.Others) > 0 {
 		// Not seeds.Others: a stale DNS record can make another node's name look like this node's.
 		return awaitClusterless(ctx, c, all[1:], true)
 	}
@@ -214,7 +195,7 @@ func (f *Founding) joinCluster(ctx context.Context, c *Config, seeds []string, m
 	reported := time.Time{}
 	seedsRead := time.Now()
 	for {
-		if mayFound && time.Since(seedsRead) > seedsInterval {
+		if mayFound && len(c.Join) == 0 && time.Since(seedsRead) > seedsInterval {
 			current := SeedsOf(ctx, c.Settings, c.Endpoints)
 			alone := len(current.Others) == 0 && !isHostname(slices.Min(current.All))
 			if !alone && (len(current.Others) < len(seeds) || areClusterless(ctx, c, current)) && isFirst(ctx, c, current) {
@@ -230,7 +211,7 @@ func (f *Founding) joinCluster(ctx context.Context, c *Config, seeds []string, m
 		lastErr = cmp.Or(err, lastErr)
 		if now := c.Now(); now.Sub(reported) > reportEvery {
 			reported = now
-			c.Log.Info("waiting for a member of the cluster to respond", "asked", seeds,
+			c.Log.Info("waiting for a member of the cluster to respond", "asked", c.withMembers(seeds),
 				"error", lastErr.Error())
 		}
 		select {
@@ -242,11 +223,15 @@ func (f *Founding) joinCluster(ctx context.Context, c *Config, seeds []string, m
 	}
 }
 
+func (c *Config) withMembers(seeds []string) []string {
+	return slices.Concat(seeds, slices.DeleteFunc(slices.Clone(c.Join), func(a string) bool { return slices.Contains(seeds, a) }))
+}
+
 // askToJoin asks each node once. done is true if this node was admitted or finally rejected.
 func (f *Founding) askToJoin(ctx context.Context, c *Config, seeds []string) (done bool, lastErr error) {
 	otherVersion := 0
-	var lostQuorum error
-	for _, address := range seeds {
+	asked := c.withMembers(seeds)
+	for _, address := range asked {
 		a, err := quorum.SendPresence(ctx, c.Calls, address,
 			quorum.NewPresence(c.Settings, c.Calls, c.ClusterID, c.Incarnation))
 		if err == nil {
@@ -260,24 +245,26 @@ func (f *Founding) askToJoin(ctx context.Context, c *Config, seeds []string) (do
 		if errors.Is(err, stream.ErrVersion) {
 			otherVersion++
 		}
-		var refused *stream.Refused
-		if errors.As(err, &refused) || errors.Is(err, quorum.ErrNotAdmitted) ||
-			otherVersion == len(seeds) {
+		// A node that waits for a cluster is rejected by any other.
+		if errors.As(err, new(*stream.Refused)) && len(c.Join) == 0 || errors.Is(err, quorum.ErrNotAdmitted) ||
+			otherVersion == len(asked) {
 			return true, fmt.Errorf("cannot join the cluster of %s: %w", address, err)
-		}
-		if lost, ok := errors.AsType[*lineage.LostQuorumError](err); ok {
-			lost.Host, _, _ = net.SplitHostPort(address)
-			lostQuorum = err
 		}
 		if ctx.Err() == nil { // an interrupted attempt would hide why the others failed
 			lastErr = err
 		}
 	}
-	if lostQuorum != nil && c.Now().Sub(c.reportedLoss) > time.Minute {
-		c.reportedLoss = c.Now()
-		c.Log.Error("this empty node can neither join its cluster nor bootstrap one", "error", lostQuorum)
+	if c.Await == nil {
+		return false, lastErr
 	}
-	return false, cmp.Or(lostQuorum, lastErr)
+	members, recovered, err := c.Await(ctx, seeds)
+	if c.Join = members; recovered != nil {
+		*f = *recovered
+	}
+	if recovered != nil || err != nil {
+		return true, err
+	}
+	return false, lastErr
 }
 
 // MayFound reports whether this node may found the cluster of all seeds. The address of this node

@@ -62,6 +62,7 @@ type dir struct {
 	topLock     io.Closer
 	id          protocol.UUID
 	isUnclaimed bool      // the directory has no meta.properties yet
+	isNew       bool      // it had none at the start
 	lock        io.Closer // of a directory for metadata only; package wal locks the others
 	err         error     // why the directory is offline since the start
 }
@@ -133,7 +134,7 @@ func (d *Dirs) checkOwner(x *dir) error {
 		return nil
 	}
 	if !ok {
-		x.isUnclaimed = true
+		x.isUnclaimed, x.isNew = true, x.kafka == nil
 		x.id = d.cfg.NewID()
 		if x.kafka == nil {
 			return nil

@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"strconv"
 
+	"weir/broker/internal/lineage"
 	"weir/config"
 	"weir/controller"
 	"weir/internal/direntry"
@@ -63,17 +64,6 @@ func damagedOwner(err error) error {
 		remedy.Run{When: "To correct the file", Command: []string{"sh"}}, remedy.StartEmpty)
 }
 
-// isSameCluster compares two cluster ids. Kafka writes an id in another way than the settings have
-// it if the last character has bits that the id does not need, as in many compose files.
-func isSameCluster(a, b string) bool {
-	x, err := protocol.ParseUUID(a)
-	if err != nil {
-		return a == b
-	}
-	y, err := protocol.ParseUUID(b)
-	return err == nil && x == y
-}
-
 // writeOwner writes a directory's meta.properties durably.
 func writeOwner(f vfs.FS, dir string, o owner) error {
 	text := fmt.Sprintf("version=1\ncluster.id=%s\nnode.id=%d\ndirectory.id=%s\n", o.ClusterID,
@@ -91,7 +81,7 @@ func (o owner) check(dir, clusterID string, nodeID int32) error {
 			remedy.Set{When: "To keep the data, use the old id in any list of voters", Key: "node.id", Value: fmt.Sprint(o.NodeID)},
 			remedy.Empty{When: "If no other node uses this volume, and you do not need its data"})
 	}
-	if clusterID != "" && !isSameCluster(o.ClusterID, clusterID) {
+	if clusterID != "" && !lineage.IsSameCluster(o.ClusterID, clusterID) {
 		return remedy.With(fmt.Errorf("log directory %s belongs to cluster %s, but this broker belongs to %s: set "+
 			"cluster.id=%[2]s and use only that cluster's directories"+orEmpty, dir, o.ClusterID, clusterID),
 			remedy.Set{When: "To keep the data", Key: "cluster.id", Value: o.ClusterID}, remedy.StartEmpty)

@@ -41,6 +41,9 @@ type Remains struct {
 	Logs               []replica.FoundLog
 	Unreadable         []string
 	Settles            bool // it supports controller.RecoveryVersion
+
+	Storage *controller.NodeStorage `json:",omitempty"` // from an emptied node, and in brief remains
+	Emptied bool                    `json:",omitempty"` // it has no metadata, and waits to join. Node is -1 unless it was a member
 }
 
 // Survivor identifies the node's metadata.
@@ -114,8 +117,12 @@ func (q *Quorum) answerStatus(dst []byte, asked statusQuestion) ([]byte, error) 
 			resp.Peer.Origin = &c.Origin
 		}
 	}
-	if asked.Remains && !resp.Led && q.cfg.Remains != nil {
-		r, err := q.cfg.Remains(q.ctx, asked.Image)
+	read := q.cfg.Remains
+	if asked.NoLogs && q.cfg.BriefRemains != nil {
+		read = q.cfg.BriefRemains
+	}
+	if asked.Remains && !resp.Led && read != nil {
+		r, err := read(q.ctx, asked.Image)
 		if err != nil {
 			return nil, err
 		}
@@ -148,6 +155,8 @@ func AskRemains(ctx context.Context, calls *rpc.Calls, process protocol.UUID, ad
 		case st.Led:
 			return nil, fmt.Errorf("the cluster needs no recovery: the node at %s has an active controller. To restore "+
 				"the cluster anyway, %s, as on all others", address, UseStandby)
+		case st.Remains != nil && st.Remains.Emptied:
+			return nil, nil
 		case st.Remains == nil || st.Remains.ClusterID == "" && st.Remains.Index > 1:
 			return nil, fmt.Errorf("the node at %s runs an older version: restart it with this version", address)
 		case st.Remains.Index <= 1 && !st.Remains.Rejoining && !st.Remains.Stopped:
@@ -167,4 +176,28 @@ func AskRemains(ctx context.Context, calls *rpc.Calls, process protocol.UUID, ad
 				"configuration and credentials, and --new-cluster on all nodes or none; or stop that node to exclude it", address, err)
 		}
 	}
+}
+
+// ErrLed reports a node that has an active controller.
+var ErrLed = errors.New("the cluster has an active controller")
+
+// briefTimeout lets a secured broker connect to a dedicated controller.
+const briefTimeout = 3 * time.Second
+
+// PeekRemains is AskRemains for an automatic recovery. It asks once, and returns nil for a node that does not respond,
+// because such a recovery waits for every member. It also returns the remains of an emptied member.
+func PeekRemains(ctx context.Context, calls *rpc.Calls, address string, image, logs bool) (*Remains, error) {
+	timeout := briefTimeout
+	if image || logs {
+		timeout = RecoveryTimeout
+	}
+	var st statusResponse
+	err := calls.CallWithin(ctx, timeout, address, rpc.Status, statusQuestion{Remains: true, Image: image, NoLogs: !logs}, &st)
+	switch r := st.Remains; {
+	case err == nil && st.Led:
+		return nil, ErrLed
+	case err != nil || r == nil || r.Node < 0 || r.Index <= 1 && !r.Emptied && !r.Rejoining && !r.Stopped:
+		return nil, nil
+	}
+	return st.Remains, nil
 }

@@ -63,8 +63,9 @@ type Config struct {
 	MetadataFS   vfs.FS   // nil means vfs.OS
 	Recovery     Recovery // as stored in MetadataPath
 	Remains      func(ctx context.Context, image bool) (Remains, error)
-	Marks        *Marks         // may be nil
-	Lineage      *lineage.Watch // may be nil
+	BriefRemains func(ctx context.Context, image bool) (Remains, error) // without the logs; may be nil
+	Marks        *Marks                                                 // may be nil
+	Lineage      *lineage.Watch                                         // may be nil
 }
 
 // Quorum decides which nodes belong to the metadata quorum. On the leader it makes the decisions,

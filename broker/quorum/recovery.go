@@ -31,6 +31,8 @@ type Recovery struct {
 	Marks    map[int32][]controller.Mark `json:",omitempty"`
 	Stopped  []int32                     `json:",omitempty"` // the survivors whose directories the command changes
 	Clusters []string                    `json:",omitempty"` // the ids of a new cluster and its originals
+	// Contains has, for each generation that only automatic recoveries have followed, its last entry in this metadata.
+	Contains map[stream.Generation]int64 `json:",omitempty"`
 }
 
 // Survivor is a node whose metadata a recovery has compared with the other nodes'.
@@ -46,6 +48,13 @@ func (r Recovery) Includes(node Survivor) bool {
 	return slices.ContainsFunc(r.Survivors, func(s Survivor) bool {
 		return s.Node == node.Node && s.Directory == node.Directory && node.End <= s.End
 	})
+}
+
+// Admits reports whether a node of an earlier generation may adopt the recovery. Beyond Includes, that covers the volume
+// of a member that ran without it at the time, if the recovered metadata is newer.
+func (r Recovery) Admits(node Survivor, from stream.Generation) bool {
+	end, isContained := r.Contains[from]
+	return r.Includes(node) || isContained && node.End <= end && slices.ContainsFunc(r.Survivors, func(s Survivor) bool { return s.Node == node.Node })
 }
 
 const recoveryName = "recovery.json"
@@ -108,7 +117,7 @@ func (q *Quorum) answerPresence(p Presence, from stream.Generation) (Admission, 
 	case !own.Generation.IsAfter(from):
 		q.cfg.Calls.NoteOtherGeneration(p.Address)
 		return a, errors.New("the two nodes are not from the same recovery of the cluster")
-	case own.Includes(Survivor{p.Node, p.Directory, p.End}):
+	case own.Admits(Survivor{p.Node, p.Directory, p.End}, from):
 		a.Leader = q.cfg.Calls.Address() // it asks again, in the new generation
 	default:
 		a = q.refuse(p, fmt.Sprintf(oldNode, q.cfg.Calls.Address()), true)
@@ -125,7 +134,7 @@ func (q *Quorum) sendPresence(ctx context.Context, address string, p Presence) (
 	if a.Recovery != nil && areRivals(a.Recovery.Generation, q.cfg.Calls.Generation()) {
 		return a, q.checkRival(address)
 	}
-	if a.Recovery == nil || !a.Recovery.Includes(Survivor{p.Node, p.Directory, p.End}) {
+	if a.Recovery == nil || !a.Recovery.Admits(Survivor{p.Node, p.Directory, p.End}, q.cfg.Calls.Generation()) {
 		return a, err
 	}
 	q.adopting.Lock()

@@ -3,6 +3,7 @@ package quorum
 import (
 	"context"
 	"encoding/json"
+	"fmt"
 	"sync"
 	"time"
 
@@ -26,9 +27,12 @@ type statusQuestion struct {
 	Details bool    `json:",omitempty"`
 	Remains bool    `json:",omitempty"` // for a recovery
 	Image   bool    `json:",omitempty"` // the remains include the image
+	NoLogs  bool    `json:",omitempty"` // but not the logs, which are slow to read
 	Marks   bool    `json:",omitempty"` // for AskPeers
 	Standby string  `json:",omitempty"` // the address of a caller that waits for a recovery
 	Probe   []int32 `json:",omitempty"` // nodes to connect to before the response
+
+	Storage *storageUpdate `json:",omitempty"` // for the active controller to record
 }
 
 // nodeDetails is the part of a node's status that only a survey needs.
@@ -56,6 +60,9 @@ func (q *Quorum) handleStatus(dst, question []byte, from stream.Identity) ([]byt
 	var asked statusQuestion
 	if json.Unmarshal(question, &asked) == nil && asked.Details {
 		return appendJSON(dst, q.detailedStatus())
+	}
+	if u := asked.Storage; u != nil {
+		return append(dst, "{}"...), q.storeStorage(q.ctx, *u)
 	}
 	if len(asked.Probe) > 0 {
 		st := q.localStatus()
@@ -133,21 +140,37 @@ func (q *Quorum) surveyOf(ctx context.Context, known map[int32]nodeStatus) *stat
 		survey.AutomaticRecovery = &status.AutomaticRecovery{Number: r.Number, At: time.UnixMilli(r.AtMs).UTC(),
 			Nodes: r.Emptied, Partitions: r.Partitions}
 	}
-	survey.VolumesAtRisk = map[int32][]string{}
-	for _, s := range q.cfg.Node.Servers() {
-		storage := img.Storage(s.ID)
-		for _, d := range storage.Dirs {
-			if storage.Policy == controller.ContinueWithoutData && !d.Missing && !d.Expendable {
-				survey.VolumesAtRisk[s.ID] = append(survey.VolumesAtRisk[s.ID], d.Path)
-			}
-		}
-	}
+	survey.VolumesAtRisk, survey.Waiting = volumesAtRisk(img, q.cfg.Node.Servers()), q.cfg.Lineage.Problem()
 	for t := range img.Topics() {
 		for _, p := range t.Partitions {
 			status.Count(survey.Totals, status.Partition{Leader: p.Leader, Replicas: p.Replicas, ISR: p.ISR}, len(p.Adding))
 		}
 	}
 	return survey
+}
+
+// volumesAtRisk returns the lasting directories that each node's explicit continue would give up. That of a voter
+// covers the other nodes too.
+func volumesAtRisk(img *controller.Image, servers []raft.Server) map[int32][]string {
+	found := map[int32][]string{}
+	for _, s := range servers {
+		if img.Storage(s.ID).Policy != controller.ContinueWithoutData {
+			continue
+		}
+		for _, owner := range servers {
+			storage := img.Storage(owner.ID)
+			for _, d := range storage.Dirs {
+				switch {
+				case d.Missing || d.Expendable:
+				case owner == s:
+					found[s.ID] = append(found[s.ID], d.Path)
+				case s.Voter && storage.Policy == "":
+					found[s.ID] = append(found[s.ID], fmt.Sprintf("%s of node %d", d.Path, owner.ID))
+				}
+			}
+		}
+	}
+	return found
 }
 
 func emptiedByTopic(img *controller.Image) (all []status.Emptied) {

@@ -21,11 +21,11 @@ func (p *Plan) check(q Request, all members, metadata raft.Copy, img *controller
 		if m.ClusterID != img.ClusterID && !isCopy {
 			return fmt.Errorf("the metadata of node %d does not belong to cluster %s, as node %d does", p.Source, m.ClusterID, m.Node)
 		}
-		if !m.Stopped && m.Index > 0 && m.Recovery.Generation != last.Generation && !last.Includes(m.Survivor()) {
+		if !m.Stopped && m.Index > 0 && m.Recovery.Generation != last.Generation && !last.Admits(m.Survivor(), m.Recovery.Generation) {
 			return fmt.Errorf("node %d was excluded from an earlier recovery: %s", m.Node, quorum.UseStandby)
 		}
 	}
-	if old := img.Broker(p.NodeID); old != nil && len(q.Self.Dirs) > 0 && len(q.Self.Logs) == 0 &&
+	if old := img.Broker(p.NodeID); old != nil && !q.Self.Emptied && len(q.Self.Dirs) > 0 && len(q.Self.Logs) == 0 &&
 		!slices.ContainsFunc(q.Self.Dirs, func(id protocol.UUID) bool { return slices.Contains(old.LogDirs, id) }) {
 		return fmt.Errorf("this node has none of the log directories of broker %d: run the command on a "+
 			"surviving node, or use a new node.id", p.NodeID)

@@ -2,5 +2,6 @@
 // lost quorum, or damage (decision 0035).
 //
 // inventory.go asks the nodes what they have, history.go chooses the metadata, logs.go chooses the logs, and
-// plan.go turns that into an Order for each stopped node.
+// plan.go turns that into an Order for each stopped node. automatic.go decides whether an emptied voter may do that
+// without a command.
 package recovery

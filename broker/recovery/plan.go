@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"math"
 	"math/rand/v2"
 	"slices"
@@ -14,6 +15,7 @@ import (
 	"weir/config"
 	"weir/controller"
 	"weir/controller/raft"
+	"weir/membership/stream"
 )
 
 // Options has the fields of broker.RecoveryOptions.
@@ -60,6 +62,8 @@ type Plan struct {
 	Summary
 	// Orders end with the new voter's, so that it cannot lead nodes that still have abandoned logs.
 	Orders []Order
+	// Automatic is the zero value for a command's plan.
+	Automatic controller.AutomaticRecovery
 
 	relocations  map[int32][]replica.Relocation
 	logsAreNewer bool // than the metadata
@@ -74,6 +78,8 @@ type Request struct {
 	Settings     *config.Static
 	NowMs        int64
 	NewClusterID string // used with NewCluster
+
+	automatic *controller.AutomaticRecovery // nil for a command
 }
 
 // ErrMissing reports that a restore lacks nodes, which may be about to start.
@@ -121,7 +127,7 @@ func NewPlan(ctx context.Context, q Request) (*Plan, error) {
 	if img, err = p.recoverImage(q, all, metadata, img); err != nil {
 		return nil, err
 	}
-	return p, p.writeOrders(all, metadata, img)
+	return p, p.writeOrders(q, all, metadata, img)
 }
 
 func isStopped(m *member) bool { return m.Stopped }
@@ -233,6 +239,9 @@ func (p *Plan) recoverImage(q Request, all members, metadata raft.Copy, img *con
 	if img.Vote(p.NodeID).State != controller.VoteAdded && len(q.Settings.Voters()) == 0 {
 		records = append(records, controller.Vote{State: controller.VoteChosen}.Records(p.NodeID)...)
 	}
+	if q.automatic != nil {
+		records = append(records, q.automatic.Record())
+	}
 	if q.NewCluster {
 		r.ClusterID, p.NewClusterID = q.NewClusterID, q.NewClusterID
 		records = slices.Concat(records, controller.PauseFollowing(img), tier.CopyRecords(img, func(id controller.PartitionID) int64 {
@@ -250,10 +259,14 @@ func (p *Plan) recoverImage(q Request, all members, metadata raft.Copy, img *con
 	return img, err
 }
 
-func (p *Plan) writeOrders(all members, old raft.Copy, img *controller.Image) error {
+func (p *Plan) writeOrders(q Request, all members, old raft.Copy, img *controller.Image) error {
 	last := all.lastRecovery()
 	next := quorum.Recovery{
 		Generation: last.Generation.Next(rand.Uint32()), Marks: map[int32][]controller.Mark{}, Stopped: p.Stopped,
+	}
+	if q.automatic != nil {
+		next.Contains = map[stream.Generation]int64{all.find(p.Source).Recovery.Generation: old.Index}
+		maps.Copy(next.Contains, last.Contains)
 	}
 	if p.NewClusterID != "" {
 		next.Clusters = slices.Concat(last.Clusters, []string{p.ClusterID, p.NewClusterID})

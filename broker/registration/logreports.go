@@ -12,7 +12,11 @@ import (
 // findIncomplete returns the replicas that must not count as complete after this start. It leaves
 // half of the remaining time for the rest of the start.
 func (r *Registration) findIncomplete(ctx context.Context) []controller.PartitionID {
-	if deadline, ok := ctx.Deadline(); ok {
+	deadline, ok := ctx.Deadline()
+	if r.cfg.Deadline != nil && (!ok || r.cfg.Deadline().Before(deadline)) {
+		deadline, ok = r.cfg.Deadline(), true
+	}
+	if ok {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, time.Until(deadline)/2)
 		defer cancel()

@@ -59,7 +59,9 @@ type Config struct {
 	Prober      *probe.Prober // of the other brokers; may be nil
 	// CheckImage may reject the first image before the replicas get it. It may be nil.
 	CheckImage func(*controller.Image) error
-	Log        *slog.Logger
+	// Deadline returns when the context of Start ends, if that has no fixed deadline. It may be nil.
+	Deadline func() time.Time
+	Log      *slog.Logger
 }
 
 // Registration is this broker's registration with the controller.

@@ -45,20 +45,25 @@ func (d *dir) mayHaveRecords(name string) bool {
 
 // isAbandoned reports whether a log has returned with records that its partition has continued without. Their offsets
 // are reused, so the log must not lead. Nor may it follow, because truncated records expire. It also outlives
-// the deletion of its topic.
+// the deletion of its topic. But if the only replica's replacement is missing in turn, the log is all that is left.
 func (d *dir) isAbandoned(img *controller.Image, id partition.ID, name string) bool {
-	losses, p := img.Losses(controller.PartitionID(id)), img.Partition(id.Topic, id.Partition)
-	if len(losses) == 0 || p != nil && slices.Contains(p.Directories, d.ID) {
+	ends, p := img.Recovered(controller.PartitionID(id)).Ends, img.Partition(id.Topic, id.Partition)
+	if len(ends) == 0 || p != nil && slices.Contains(p.Directories, d.ID) || img.AwaitsReturn(controller.PartitionID(id), d.m.cfg.NodeID) {
 		return false
 	}
 	l := FoundLog{Name: name}
 	if l.measure(d.store, new([]byte)) != nil || l.End == 0 {
 		return false // nothing proves its age
 	}
-	return slices.ContainsFunc(losses, func(e controller.RecoveredEnd) bool {
-		if e.Loss.Partly && e.End < 0 { // the elected replica may not have reported its directory yet
-			return l.LastEpoch < e.Epoch && (p == nil || !p.CountsAsComplete(d.m.cfg.NodeID))
+	return slices.ContainsFunc(ends, func(e controller.RecoveredEnd) bool {
+		switch {
+		case l.LastEpoch >= e.Epoch:
+			return false
+		case !e.IsLoss(): // a recovery has not seen this directory
+			return p != nil && e.End >= 0 && l.End > e.End
+		case e.Loss.Partly && e.End < 0: // the elected replica may not have reported its directory yet
+			return p == nil || !p.CountsAsComplete(d.m.cfg.NodeID)
 		}
-		return l.LastEpoch < e.Epoch && (!e.Loss.Partly || l.End > e.End)
+		return !e.Loss.Partly || l.End > e.End
 	})
 }

@@ -12,8 +12,8 @@ func (x *Calls) reportOtherCluster(address, reason string, isOutbound bool) {
 		return
 	}
 	const advice = " has started on an empty directory, it has bootstrapped a second cluster, which clients may be using: " +
-		"stop it, and mount its disk, or start it on a new empty directory with cluster.join. With lost.data.policy=continue, " +
-		"act only if this line repeats: the nodes of one cluster may still join the other by themselves"
+		"stop it, and mount its disk, or start it on a new empty directory with cluster.join. In the image, " +
+		"act only if this line repeats: a new cluster may still yield by itself"
 	if isOutbound {
 		x.log.Error("a node of another cluster has the address of a member. If that node"+advice, "address", address, "response", reason)
 	} else {

@@ -40,7 +40,7 @@ const lossWarningTime = 24 * time.Hour
 
 func (s *Cluster) addLostData(survey *Survey) {
 	s.Emptied, s.AutomaticRecovery, s.VolumesAtRisk = slices.Clone(survey.Emptied), survey.AutomaticRecovery, survey.VolumesAtRisk
-	s.SetAside, s.SetAsideBytes = map[int32][]string{}, map[int32]int64{}
+	s.SetAside, s.SetAsideBytes, s.Waiting = map[int32][]string{}, map[int32]int64{}, survey.Waiting
 	for id, report := range survey.Nodes {
 		if report != nil && len(report.SetAside) > 0 {
 			if s.SetAside[id] = report.SetAside; report.SetAsideBytes != nil {
@@ -91,6 +91,10 @@ func LostDataFindings(s *Cluster, now time.Time) (all []findings.Finding) {
 		}
 		all = append(all, f)
 	}
+	if s.Waiting != "" {
+		add(findings.AwaitedData, "", time.Time{}, "The cluster has no active controller, because voters have lost their data.",
+			"The queried broker reports that "+s.Waiting+".")
+	}
 	const prevent = " To prevent this, keep all data directories on named volumes, without lost.data.policy=continue."
 	for i, what := range []string{"restarted empty", "continued from a shorter replica"} {
 		if note, latest := s.emptiedNote(i == 1, what); note != "" {
@@ -127,7 +131,7 @@ func (s *Cluster) lostDataNotes() (notes []string) {
 	for _, f := range LostDataFindings(s, time.Time{}) { // notes have no severity
 		if f.Name == findings.ContinueOnVolumes {
 			risks = append(risks, f.Evidence+" "+f.Fix)
-		} else {
+		} else if f.Name != findings.AwaitedData { // Warning has that
 			notes = append(notes, f.Evidence)
 		}
 	}

@@ -49,8 +49,10 @@ type Cluster struct {
 	SetAsideBytes map[int32]int64 `json:"setAsideBytes,omitempty"`
 	// AutomaticRecovery is the latest one, or nil.
 	AutomaticRecovery *AutomaticRecovery `json:"automaticRecovery,omitempty"`
-	// VolumesAtRisk has the lasting directories of the nodes with an explicit lost.data.policy=continue.
+	// VolumesAtRisk has the lasting directories that each node's explicit lost.data.policy=continue would give up.
 	VolumesAtRisk map[int32][]string `json:"volumesAtRisk,omitempty"`
+	// Waiting says what a cluster without a controller waits for, if voters have lost their data.
+	Waiting string `json:"waiting,omitempty"`
 }
 
 // The values of Member.Broker and Member.Health.

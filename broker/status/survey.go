@@ -31,6 +31,7 @@ type Survey struct {
 	// These are as in Cluster.
 	AutomaticRecovery *AutomaticRecovery `json:"automaticRecovery,omitempty"`
 	VolumesAtRisk     map[int32][]string `json:"volumesAtRisk,omitempty"`
+	Waiting           string             `json:"waiting,omitempty"`
 }
 
 // NodeReport is what a node knows about itself.

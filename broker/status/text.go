@@ -19,6 +19,9 @@ func (s *Cluster) Warning() string {
 		return "The queried broker has stale metadata, " + lastKnown + " Query another broker."
 	}
 	text := "The cluster has no active controller, " + lastKnown
+	if s.Waiting != "" {
+		return text + " The queried broker reports that " + s.Waiting + "."
+	}
 	voters := s.ids(func(m *Member) bool { return m.Voter })
 	if len(voters) == 0 {
 		return text + " This broker does not report which nodes are voters: start all nodes."

@@ -35,7 +35,7 @@ metadata quorum, its lag in metadata entries, and how many partitions it leads. 
 with the nodes' problems and versions, and the number of under-replicated partitions for each
 broker. A few such partitions are listed; --json lists all of them. Without an active controller,
 the output says which nodes to start. It also says what offline partitions wait for, and what
-lost.data.policy=continue has done. Finally, it reports imbalance and topics with replication
+the cluster has lost or set aside. Finally, it reports imbalance and topics with replication
 factor 1.
 
 With --wait, the command exits with 0 as soon as there is an active controller and all replicas are

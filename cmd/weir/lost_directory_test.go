@@ -86,7 +86,7 @@ func (e emptiedCluster) await(pattern string, lines ...string) string {
 func TestLostDirectoryIsExplained(t *testing.T) {
 	const (
 		cause    = "broker 3 has returned on a new log directory"
-		remedies = ".*old volume.*WEIR_LOST_DATA_POLICY=continue.*--election-type unclean"
+		remedies = ".*old volume.*WEIR_LOST_DATA_DIRECTORIES.*--election-type unclean"
 		certain  = "2 offline partitions wait for a replica with all records: " + cause + `\.` + remedies
 	)
 	e := startEmptied(t, "wait")
@@ -110,7 +110,7 @@ func TestLostDirectoryIsExplained(t *testing.T) {
 	}
 	for _, id := range []string{"1", "2", "3"} {
 		testwait.Condition(t, "node "+id+" logs the remedies", func() bool {
-			return regexp.MustCompile(cause + ".*POLICY=continue.*node.id=" + id + ".*unclean").Match(must(os.ReadFile(e.log)))
+			return regexp.MustCompile(cause + ".*restart broker 3 with lost.data.directories=.*node.id=" + id + ".*unclean").Match(must(os.ReadFile(e.log)))
 		})
 	}
 

@@ -85,8 +85,8 @@ func remediesOf(err error, dirs []string) []remedy.Remedy {
 	case errors.Is(err, raft.ErrForeign):
 		return []remedy.Remedy{remedy.FollowMessage, remedy.StartEmpty}
 	case says("initial.broker.registration.timeout.ms"):
-		return []remedy.Remedy{remedy.Advice("Start the other nodes with docker compose up -d, and read their logs. Voters must not " +
-			"wait for each other in depends_on."), remedy.Advice(`If most voters are lost, see "Recover in Compose" in docs/backup.md.`)}
+		return []remedy.Remedy{remedy.Advice("Start the other nodes with docker compose up -d, and read their logs."),
+			remedy.Advice(`If most voters are lost, see "Recover in Compose" in docs/backup.md.`)}
 	case !slices.ContainsFunc(dirs, says):
 		return []remedy.Remedy{remedy.FollowMessage}
 	case errors.Is(err, fs.ErrPermission) && says("chown"):

@@ -10,6 +10,7 @@ import (
 	"weir/internal/repeats"
 
 	"github.com/hashicorp/go-hclog"
+	"github.com/hashicorp/raft"
 )
 
 // raftLogger passes warnings and errors of the Raft library to our log. Its other messages are of
@@ -72,6 +73,8 @@ func (l raftLogger) Error(msg string, args ...any) {
 			return // the log store has logged it, and Raft retries every second
 		case errors.Is(err, errDeposed):
 			return
+		case msg == "failed to get log" && errors.Is(err, raft.ErrLogNotFound):
+			return // the follower gets a snapshot instead
 		}
 	}
 	if ignoredMessages[msg] || l.wasRecent(msg, args) {

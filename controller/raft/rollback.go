@@ -17,7 +17,7 @@ import (
 // A restored voter has forgotten entries that it has acknowledged, so a majority of such voters would begin a
 // second history. Until its first leader, a voter therefore asks its peers what is committed, and helps to elect
 // nobody who lacks that. Without a restore, no such candidate could win anyway. The same keeps empty voters from
-// bootstrapping a cluster while another one has metadata: they elect that one.
+// bootstrapping a cluster while another one has metadata. Nor do they elect that one, which may lag.
 
 // Peer is another node's response to Config.AskPeers.
 type Peer struct {
@@ -170,11 +170,19 @@ func (n *Node) checkCandidate(last uint64) error {
 
 // checkBallot is checkCandidate for another node's request.
 func (n *Node) checkBallot(command any) error {
+	var last uint64
 	switch q := command.(type) {
 	case *raft.RequestVoteRequest:
-		return n.checkCandidate(q.LastLogIndex)
+		last = q.LastLogIndex
 	case *raft.RequestPreVoteRequest:
-		return n.checkCandidate(q.LastLogIndex)
+		last = q.LastLogIndex
+	default:
+		return nil
 	}
-	return nil
+	err := n.checkCandidate(last)
+	// An empty voter may have voted in a bootstrap whose first leader has not committed anything yet.
+	if err == nil && last > 1 && n.raft.LastIndex() <= 1 && (n.raft.CurrentTerm() <= 1 || n.survey.newer.Load() != nil) {
+		return errors.New("this voter is empty, so it cannot tell whether the candidate has all committed metadata")
+	}
+	return err
 }

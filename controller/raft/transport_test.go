@@ -56,12 +56,17 @@ func TestVoteIsForANode(t *testing.T) {
 	c := testConfig(configured(t, places, []int32{1, 2, 3}))
 	c.NodeID, c.Streams, c.Found = 1, mine, Never
 	n := start(t, c)
+	later := &raft.RequestVoteRequest{Term: 9, LastLogTerm: 8, LastLogIndex: 8, RPCHeader: raft.RPCHeader{
+		ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(serverID(3)), Addr: []byte(places[3])}}
+	if err := n.transport.RequestVote(serverID(1), raft.ServerAddress(places[1]), later, new(raft.RequestVoteResponse)); err == nil {
+		t.Error("an empty voter considers a candidate with metadata")
+	}
 	for _, ask := range []struct {
 		candidate int32
 		granted   bool
 	}{{2, true}, {3, false}, {2, true}} {
 		var r raft.RequestVoteResponse
-		q := &raft.RequestVoteRequest{Term: 9, LastLogTerm: 8, LastLogIndex: 8, RPCHeader: raft.RPCHeader{
+		q := &raft.RequestVoteRequest{Term: 9, LastLogTerm: 1, LastLogIndex: 1, RPCHeader: raft.RPCHeader{
 			ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(serverID(ask.candidate)), Addr: []byte(places[2])}}
 		if err := n.transport.RequestVote(serverID(1), raft.ServerAddress(places[1]), q, &r); err != nil || r.Granted != ask.granted {
 			t.Errorf("node %d requests a vote from the same address: %+v, %v", ask.candidate, r, err)

@@ -36,6 +36,7 @@ const (
 	AutomaticRecovery Name = "automatic-recovery"
 	SetAsideData      Name = "set-aside-data"
 	ContinueOnVolumes Name = "continue-on-volumes"
+	AwaitedData       Name = "awaited-data"
 )
 
 // Severity says whether a finding is a mistake, or may be intended.

@@ -6,7 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Diagnosis says why partitions have no leader. It names no topics. Its lists are sorted broker ids.
+// Diagnosis says why partitions have no leader. It names no topics. Its lists are sorted.
 type Diagnosis struct {
 	Partitions int `json:"partitions"`
 	// Down have replicas of the partitions, and are offline.
@@ -17,7 +17,9 @@ type Diagnosis struct {
 	Replaced []int32 `json:"brokersOnNewDirectory,omitempty"`
 	// Failed are those of WithoutDir that report a failed or full directory.
 	Failed []int32 `json:"brokersWithFailedDirectory,omitempty"`
-	// Continues is set if the reporting node's lost.data.policy is continue for all the partitions.
+	// Directories are the ids of the missing ones that the reporting node would not give up.
+	Directories []string `json:"awaitedDirectories,omitempty"`
+	// Continues is set if it would give up all.
 	Continues bool `json:"policyIsContinue,omitempty"`
 	// Outdated are registered with an earlier release, which suspends that policy.
 	Outdated []int32 `json:"brokersOfEarlierRelease,omitempty"`

@@ -49,7 +49,11 @@ func (d Diagnosis) Remedies() (all []string) {
 		all = append(all, "Free space on "+brokers(d.Failed)+", or stop the broker, repair the disk and start the broker again.")
 	}
 	if ids := without(d.WithoutDir, d.Failed); len(ids) > 0 {
-		all = append(all, "To keep the records, stop "+brokers(ids)+", put the old volume or disk back, and start "+brokers(ids)+" again.", d.policyRemedy())
+		all = append(all, "To keep the records, stop "+brokers(ids)+", put the old volume or disk back, and start "+brokers(ids)+" again.")
+		if len(d.Directories) > 0 { // after two mistakes, it is not the oldest one
+			all = append(all, "Its meta.properties has the directory.id "+strings.Join(d.Directories, " or ")+".")
+		}
+		all = append(all, d.policyRemedy())
 	}
 	if len(all) == 0 {
 		all = append(all, "Wait a moment if a topic is new or a broker has just started.")
@@ -62,14 +66,21 @@ func (d Diagnosis) policyRemedy() string {
 	if len(d.Outdated) > 0 {
 		steps = append(steps, "upgrade "+brokers(d.Outdated))
 	}
-	if !d.Continues {
-		steps = append(steps, "restart Weir's controllers with lost.data.policy=continue (WEIR_LOST_DATA_POLICY=continue)")
+	if len(d.Directories) > 0 {
+		steps = append(steps, "restart "+brokers(without(d.WithoutDir, d.Failed))+" with "+GiveUp(d.Directories))
+	} else if !d.Continues {
+		steps = append(steps, "set lost.data.directories (WEIR_LOST_DATA_DIRECTORIES) as the brokers' logs say")
 	}
 	if len(steps) > 0 {
-		return "To continue without them whenever all replicas have returned, " + strings.Join(steps, ", and ") + "."
+		return "To continue without them when all replicas have returned, " + strings.Join(steps, ", and ") + "."
 	}
-	return "If the controllers' lost.data.policy is continue, like this node's, the partitions resume once all replicas have returned, " +
+	return "If the controllers' lost.data.policy is like this node's, the partitions resume once all replicas have returned, " +
 		"unless a broker's log asks you to run weir check --set-directory-id."
+}
+
+// GiveUp returns the config that gives up directories, with its environment variable.
+func GiveUp(ids []string) string {
+	return "lost.data.directories=" + strings.Join(ids, ",") + " (WEIR_LOST_DATA_DIRECTORIES)"
 }
 
 // Command returns the command for an unclean election. server is the address of a broker, which further

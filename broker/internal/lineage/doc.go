@@ -1,15 +1,14 @@
-// Package lineage finds out whether a node's cluster still exists after other nodes have lost their data, and
-// applies lost.data.policy to the node's directories (decision 0038). It tells clusters apart by their
-// controller.Origin. Invariants:
+// Package lineage keeps nodes that have lost their data from replacing their cluster (decision 0038). It tells
+// clusters apart by their controller.Origin. Invariants:
 //
 //  1. Only a response is evidence. A node that is silent, starting, or of an earlier version may have the metadata.
 //  2. A node with the same origin never counts as new, however old its copy is.
-//  3. A node leaves its cluster if so many of its stored voters respond from new directories that the rest are no
-//     majority. They must have a new cluster, or all be empty: while one of them may have the metadata, the empty
-//     ones do not bootstrap, and a recovery would keep the records.
-//  4. A node also leaves if the active controller of an older cluster has it as a member. The age decides, so two
-//     clusters never yield to each other.
-//  5. This package changes no file. It ends the node's run with a Departure, and the next run sets the data aside.
+//  3. A member of a cluster summons the nodes that it misses. The summoned node decides, and yields only if it is
+//     fresh and the cluster is older, so two clusters never yield to each other.
+//  4. Any other node leaves only if an operator has given up its directories, or to take data back that it has set aside.
+//  5. An empty node that knows of a member neither bootstraps nor votes, until all known members have lost their data too.
+//  6. This package changes no file. It ends the node's run with a Departure, and the next run sets the data aside.
 //
-// Start reading at judge in verdict.go. watch.go collects the evidence with the call in standing.go.
+// standing.go has the call between nodes. Members run watch.go and verdict.go, summoned nodes yield.go, and empty
+// nodes awaited.go.
 package lineage

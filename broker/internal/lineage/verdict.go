@@ -1,6 +1,8 @@
 package lineage
 
 import (
+	"cmp"
+	"fmt"
 	"slices"
 
 	"weir/controller"
@@ -33,10 +35,17 @@ func (s Standing) isNew(of controller.Origin) bool {
 
 // verdict is the proof that a cluster has lost its quorum.
 type verdict struct {
-	emptied   []int32 // the voters on new directories
-	mayLeave  bool
-	successor Cluster  // the oldest cluster of those voters; zero if they are all empty
-	join      []string // the addresses of its members
+	emptied    []int32  // the voters on new directories
+	successor  Cluster  // the oldest other cluster that they belong to or wait for, or zero
+	join       []string // their addresses
+	isReplaced bool     // they are most of the voters, and some are members of successor
+	summoned   []int32  // the members in other clusters that can return
+	needs      []string // the directories that they must give up for that
+	lost       *LostQuorumError
+}
+
+func (v *verdict) evidence() string {
+	return fmt.Sprintf("voters %v have returned on other directories, and the rest are no majority", v.emptied)
 }
 
 // judge returns nil unless the responses prove that no majority of the voters has this node's metadata.
@@ -48,11 +57,10 @@ func judge(own controller.Origin, isVoter bool, others []voter, found map[string
 	}
 	var v verdict
 	var strangers []Standing
-	mayBootstrap := false
 	for _, other := range others {
 		if s := other.standingIn(found, own); s.isNew(own) {
-			v.emptied, mayBootstrap = append(v.emptied, other.id), mayBootstrap || !s.OnlyJoins
-			if s.State == Member {
+			v.emptied, v.lost = append(v.emptied, other.id), cmp.Or(v.lost, s.Lost)
+			if s.Cluster.ID != "" && s.Cluster.Origin != own {
 				strangers = append(strangers, s)
 			}
 		}
@@ -64,21 +72,11 @@ func judge(own controller.Origin, isVoter bool, others []voter, found map[string
 	if len(v.emptied) == 0 || 2*len(v.emptied) < voters {
 		return nil
 	}
-	slices.Sort(v.emptied)
-	if len(strangers) == 0 {
-		v.mayLeave = len(v.emptied) == voters && mayBootstrap
-		return &v
-	}
-	for i, s := range strangers {
-		if i == 0 || s.Cluster.Origin.IsBefore(v.successor.Origin) {
-			v.successor = s.Cluster
-		}
-	}
-	// If each cluster has half of the voters and no controller, only the newer half leaves.
-	v.mayLeave = 2*len(v.emptied) > voters || v.successor.Origin.IsBefore(own)
+	slices.SortStableFunc(strangers, func(a, b Standing) int { return a.Cluster.Origin.Compare(b.Cluster.Origin) })
 	for _, s := range strangers {
-		if s.Cluster == v.successor {
-			v.join, v.mayLeave = append(v.join, s.Address), v.mayLeave || s.Led
+		if v.successor = strangers[0].Cluster; s.Cluster == v.successor {
+			v.join = append(v.join, s.Address)
+			v.isReplaced = v.isReplaced || s.State == Member && (2*len(v.emptied) > voters || s.Led)
 		}
 	}
 	return &v

@@ -20,6 +20,8 @@ func TestJudge(t *testing.T) {
 		'o': member(controller.Origin{ID: 9, CreatedMs: 100}, false),
 		'x': {State: Empty, Node: 99}, 'a': {State: Empty, Node: -1}, 'b': {State: Empty, Node: -1, Address: "elsewhere"},
 	}
+	responses['w'] = Standing{State: Empty, Cluster: Cluster{"id", own}}
+	responses['W'] = Standing{State: Empty, Cluster: responses['o'].Cluster}
 	const stays, stuck = "stays", "no quorum"
 	for _, c := range []struct{ name, voters, want string }{ // * is this node, and - is silence
 		{"sole voter", "*", stays},
@@ -27,22 +29,22 @@ func TestJudge(t *testing.T) {
 		{"the rest are a majority", "*N-", stays},
 		{"a voter is starting", "*Ns", stays},
 		{"an earlier version", "*N?", stays},
-		{"a cluster from an earlier version", "z", "joins [0]"},
+		{"a cluster from an earlier version", "z", "replaced by [0]"},
 		{"older copies", "*mm", stays},
 		{"outdated voters", "NNM", stays},
 		{"another node has the address", "x", stays},
 		{"another node without an id has the address", "b", stays},
-		{"a new majority", "*nn", "joins [1 2]"},
-		{"a new cluster and an empty voter", "*eN", "joins [2]"},
-		{"the oldest of two clusters", "*No", "joins [2]"},
+		{"a new majority", "*nn", "replaced by [1 2]"},
+		{"a new cluster and an empty voter", "*eN", "replaced by [2]"},
+		{"the oldest of two clusters", "*No", "replaced by [2]"},
 		{"this voter has the metadata", "*ee", stuck},
 		{"another voter has it", "eem", stuck},
 		{"a silent voter may have it", "ee-", stuck},
-		{"all voters are empty", "eea", "joins []"},
-		{"none of them can bootstrap", "jjj", stuck},
-		{"the older half", "*n", stuck},
-		{"the newer half", "*o", "joins [1]"},
-		{"the half without a controller", "*N", "joins [1]"},
+		{"all voters are empty", "eja", stuck},
+		{"they wait for this cluster", "ww", stuck},
+		{"they wait for another", "Wn", "moved to [0]"},
+		{"a half without a controller", "*o", "moved to [1]"},
+		{"a half with one", "*N", "replaced by [1]"},
 	} {
 		var others []voter
 		found := map[string]Standing{}
@@ -57,9 +59,13 @@ func TestJudge(t *testing.T) {
 			}
 		}
 		got := stays
-		if v := judge(own, len(others) < len(c.voters), others, found); v != nil && v.mayLeave {
-			got = fmt.Sprint("joins ", v.join)
-		} else if v != nil {
+		switch v := judge(own, len(others) < len(c.voters), others, found); {
+		case v == nil:
+		case v.isReplaced:
+			got = fmt.Sprint("replaced by ", v.join)
+		case v.successor.ID != "":
+			got = fmt.Sprint("moved to ", v.join)
+		default:
 			got = stuck
 		}
 		if got != c.want {

@@ -3,6 +3,7 @@ package node
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"sync"
@@ -24,6 +25,7 @@ import (
 	"weir/controller"
 	"weir/controller/raft"
 	"weir/internal/resolve"
+	"weir/internal/steady"
 	"weir/protocol"
 )
 
@@ -39,6 +41,7 @@ type cluster struct {
 	marks        quorum.Marks
 	calls        *rpc.Calls
 	lineage      *lineage.Watch
+	emptied      emptied
 	isr          *registration.ISRChanges
 	placements   *registration.Placements
 	prober       *probe.Prober // of the inter-broker addresses
@@ -59,6 +62,7 @@ type cluster struct {
 	outdated      atomic.Bool                  // see setOutdated
 	setAside      atomic.Pointer[setAsideData] // see reportLostData
 	abortStart    context.CancelCauseFunc      // ends a start that is in progress
+	deadline      func() time.Time             // see limitRegistration
 }
 
 // clusterHooks are what the cluster part needs from the serving part.
@@ -72,6 +76,7 @@ type clusterHooks struct {
 
 func newCluster(st *storage) *cluster {
 	return &cluster{
+		abortStart: func(error) {},
 		run:        st.run,
 		storage:    st,
 		isr:        registration.NewISRChanges(st.log, st.settings.Duration("controller.socket.timeout.ms")),
@@ -126,26 +131,35 @@ func (cl *cluster) storageHooks(steppedBack func()) storageHooks {
 	}}
 }
 
-// limitRegistration limits the time in which a broker registers with its cluster. As in Kafka, a
-// controller waits for the others without a limit.
+// limitRegistration limits the time in which a broker registers with its cluster. As in Kafka, a controller waits for
+// the others without a limit.
 func (cl *cluster) limitRegistration(ctx context.Context) (context.Context, context.CancelFunc) {
-	end := func() {}
-	if cl.settings.HasRole("broker") {
-		ms := cl.settings.Int64("initial.broker.registration.timeout.ms")
-		limit := time.Duration(ms) * time.Millisecond
-		if cl.discoversInZooKeeper() {
-			limit += cl.zooKeeper.MaxWait()
+	const key = "initial.broker.registration.timeout.ms"
+	ctx, cancel := context.WithCancelCause(ctx)
+	if !cl.settings.HasRole("broker") {
+		return ctx, func() { cancel(nil) }
+	}
+	began, limit, isExplicit := time.Now(), cl.settings.Duration(key), cl.settings.IsSet(key)
+	if cl.discoversInZooKeeper() {
+		limit += cl.zooKeeper.MaxWait()
+	}
+	// A node that exits while it waits for a volume could neither keep empty nodes from bootstrapping nor take part in a recovery.
+	deadline := func() time.Time {
+		if waited := cl.lineage.WaitedAt(); waited.After(began) && !isExplicit {
+			return waited.Add(limit)
 		}
-		ctx, end = context.WithTimeoutCause(ctx, limit,
-			fmt.Errorf("could not join a cluster within %v (initial.broker.registration.timeout.ms)", limit))
+		return began.Add(limit)
 	}
-	ctx, cl.abortStart = context.WithCancelCause(ctx)
-	abort := cl.abortStart
-	return ctx, func() {
-		abort(nil)
-		end()
-	}
+	go func() {
+		for time.Until(deadline()) > 0 && steady.Sleep(ctx, time.Until(deadline())) == nil {
+		}
+		cancel(fmt.Errorf("%w within %v (%s)", errRegistrationTimeout, limit, key))
+	}()
+	cl.deadline = deadline
+	return ctx, func() { cancel(nil) }
 }
+
+var errRegistrationTimeout = errors.New("could not join a cluster")
 
 // endRun stops the node, also while it starts.
 func (cl *cluster) endRun(err error) {
@@ -163,7 +177,6 @@ func (cl *cluster) discover(ctx context.Context) (*bootstrap.Founding, error) {
 		HasMetadata: cl.storage.dirs.HasMetadata(),
 		LostDisk:    cl.storage.dirs.LostDisk(),
 		Calls:       cl.calls,
-		Join:        cl.joinAfterDeparture(),
 		NewID:       cl.cfg.newUUID,
 		Log:         cl.log,
 		Now:         cl.cfg.Now,
@@ -171,8 +184,10 @@ func (cl *cluster) discover(ctx context.Context) (*bootstrap.Founding, error) {
 	find := bootstrap.Find
 	if cl.storage.awaitsKafkaTakeover() { // Kafka's data has its own agreement among the voters
 		find = cl.discoverWithKafka
-	} else {
-		c.AwaitVoters = cl.lineage.AwaitVoters
+	} else if cl.startedEmpty {
+		c.AwaitVoters, c.Await = cl.lineage.AwaitVoters, cl.emptied.await
+		_, c.Join = cl.lineage.Awaited()
+		cl.emptied.prepare()
 	}
 	if cl.discoversInZooKeeper() {
 		c.Meet = cl.zooKeeper.Meet
@@ -180,6 +195,9 @@ func (cl *cluster) discover(ctx context.Context) (*bootstrap.Founding, error) {
 	f, err := find(resolve.NewContext(ctx, cl.names), c)
 	if err != nil {
 		return nil, err
+	}
+	if awaited, members := cl.lineage.Awaited(); awaited.ID != "" && f.How != raft.Never { // they have left ZooKeeper since
+		return nil, &lineage.Departure{To: awaited, IsEmpty: true, Join: members, Evidence: "it knows of a member"}
 	}
 	cl.settings = f.Settings
 	cl.clusterID = f.ClusterID

@@ -29,7 +29,7 @@ const (
 // The start changes the run's settings and ids, so the task uses only copies of them.
 func (sv *serving) serveHealthChecks() {
 	settings, cl := sv.settings, sv.cluster
-	if settings.String("internal.lost.data.policy.default") != string(controller.ContinueWithoutData) || !settings.HasRole("broker") {
+	if !controller.IsInImage(settings) || !settings.HasRole("broker") {
 		return
 	}
 	self := &controller.Broker{ID: unassignedID, Rack: settings.String("broker.rack")}

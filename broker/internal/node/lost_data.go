@@ -4,11 +4,13 @@ import (
 	"fmt"
 	"slices"
 
+	"weir/broker/bootstrap"
 	"weir/broker/datadir"
 	"weir/broker/internal/lineage"
 	"weir/broker/rpc"
 	"weir/controller"
 	"weir/internal/remedy"
+	"weir/internal/resolve"
 )
 
 func (st *storage) aside() datadir.Aside { return datadir.Aside{FS: st.cfg.FS, Settings: st.settings} }
@@ -16,7 +18,9 @@ func (st *storage) aside() datadir.Aside { return datadir.Aside{FS: st.cfg.FS, S
 // setDataAside carries out the departure of the previous run, or one that was interrupted.
 func (st *storage) setDataAside() error {
 	err := st.aside().Finish()
-	if d := st.cfg.Departure; d != nil && err == nil {
+	if d := st.cfg.Departure; d != nil && d.IsEmpty {
+		st.log.Info("this empty node starts over", "reason", d.Evidence)
+	} else if d != nil && err == nil {
 		var path string
 		var tookBack bool
 		if path, tookBack, err = st.aside().Exchange(d.From.Key(), d.To.Key(), st.cfg.Now()); err == nil {
@@ -24,7 +28,7 @@ func (st *storage) setDataAside() error {
 			if tookBack {
 				how = "with the data that it had set aside earlier"
 			}
-			st.log.Warn("this node has set its data aside, and joins its peers' cluster "+how+" (lost.data.policy=continue). "+
+			st.log.Warn("this node has set its data aside, and joins its peers' cluster "+how+". "+
 				"Nothing was deleted: see docs/lost-data.md", "reason", d.Evidence, "path", path)
 		}
 	}
@@ -32,7 +36,7 @@ func (st *storage) setDataAside() error {
 		var path string
 		if path, err = st.aside().Reunite(st.cfg.Now()); path != "" && err == nil {
 			st.log.Warn("a directory of an earlier cluster has returned, so this node has set its data aside, and has taken "+
-				"that cluster's data back (lost.data.policy=continue). Nothing was deleted: see docs/lost-data.md", "path", path)
+				"that cluster's data back. Nothing was deleted: see docs/lost-data.md", "path", path)
 		}
 	}
 	if err != nil && remedy.Of(err) == nil {
@@ -45,14 +49,21 @@ func (st *storage) setDataAside() error {
 // checkKeptData ends the run of an empty node that has joined a cluster whose data it has set aside. Its broker
 // would register without replicas, and their partitions would start empty.
 func (cl *cluster) checkKeptData() error {
-	joined := cl.lineage.Cluster()
-	if !cl.startedEmpty || joined == nil || cl.raft.Image().LostDataPolicy(cl.settings) != controller.ContinueWithoutData {
+	if joined := cl.lineage.Cluster(); cl.startedEmpty && joined != nil {
+		return cl.takeBack(*joined, cl.raft.Image())
+	}
+	return nil
+}
+
+func (cl *cluster) takeBack(c lineage.Cluster, img *controller.Image) error {
+	if img.LostDataPolicy(cl.settings) != controller.ContinueWithoutData {
 		return nil
 	}
-	if kept, err := cl.storage.aside().Latest(joined.Key()); kept == "" {
+	if kept, err := cl.storage.aside().Latest(c.Key()); kept == "" {
 		return err
 	}
-	return &lineage.Departure{To: *joined, Evidence: "the cluster that this node had left has returned"}
+	_, members := cl.lineage.Awaited()
+	return &lineage.Departure{To: c, Join: members, Evidence: "the cluster that this node had left has returned"}
 }
 
 // openLineage lets the nodes of any cluster ask what this node has, from before it has found its own.
@@ -60,31 +71,36 @@ func (cl *cluster) openLineage() {
 	state := lineage.Empty
 	if cl.storage.dirs.HasMetadata() {
 		state = lineage.Starting
-	} else if cl.storage.awaitsKafkaTakeover() || cl.storage.dirs.CheckMetadata() != nil {
+	} else if !cl.storage.starts || cl.storage.awaitsKafkaTakeover() || cl.storage.dirs.CheckMetadata() != nil {
 		state = lineage.Unknown
 	}
-	cl.lineage = lineage.New(lineage.Config{Settings: cl.cfg.Settings, Calls: cl.calls, State: state,
-		HasLogs: cl.storage.dirs.LostDisk(), Log: cl.log})
-	cl.startedEmpty = state == lineage.Empty
+	c := lineage.Config{Settings: cl.cfg.Settings, Calls: cl.calls, State: state, HasLogs: cl.storage.dirs.LostDisk(),
+		Departure: cl.cfg.Departure, AreExpendable: true, Seeds: cl.configuredSeeds, End: cl.endRun, Now: cl.cfg.Now, Log: cl.log}
+	for _, d := range cl.storage.view().Present {
+		c.Dirs = append(c.Dirs, d.ID)
+		c.AreExpendable = c.AreExpendable && (d.Expendable || controller.ExplicitPolicy(c.Settings) == controller.ContinueWithoutData)
+	}
+	cl.lineage, cl.startedEmpty, cl.emptied.cluster = lineage.New(c), state == lineage.Empty, cl
 	cl.calls.SetOrigin(cl.lineage.OriginTag)
 	handlers := cl.kafkaHandlers()
-	handlers[rpc.Status] = cl.lineage.Handler(nil)
+	handlers[rpc.Status] = cl.lineage.Handler(cl.emptied.serveRemains)
 	cl.calls.SetEarlyHandlers(handlers)
 }
 
+// configuredSeeds may be called while the start changes the node's settings.
+func (cl *cluster) configuredSeeds() []string {
+	return bootstrap.SeedsOf(resolve.NewContext(cl.ctx, cl.names), cl.cfg.Settings, cl.endpoints).Others
+}
+
 func (cl *cluster) attachLineage() {
-	q := lineage.Quorum{Node: cl.raft, ID: cl.nodeID, Seeds: cl.watcher.Seeds, IsAbsent: cl.quorum.IsAbsent, End: cl.endRun,
+	q := lineage.Quorum{Node: cl.raft, ID: cl.nodeID, Seeds: cl.watcher.Seeds, IsAbsent: cl.quorum.IsAbsent,
 		HasMarks: slices.ContainsFunc(cl.marks.Get(), func(m controller.Mark) bool { return m.Offset > 0 })}
+	q.HasSetAside = func(c lineage.Cluster) bool {
+		kept, _ := cl.storage.aside().Latest(c.Key()) // any error: the node stays
+		return kept != ""
+	}
 	if q.Obstacle = cl.storage.source.traits().whyNoAside; cl.storage.dirs.IsBesideKafka() {
 		q.Obstacle = startedOnKafka
 	}
 	cl.lineage.Attach(q)
-}
-
-// joinAfterDeparture returns the addresses of the cluster for which the previous run has left its own.
-func (r *run) joinAfterDeparture() []string {
-	if r.cfg.Departure == nil {
-		return nil
-	}
-	return r.cfg.Departure.Join
 }

@@ -92,9 +92,15 @@ func (cl *cluster) startMetadata(ctx context.Context, discovered *bootstrap.Foun
 		Placements:  cl.placements,
 		Outdated:    cl.outdated.Load,
 		Prober:      cl.prober,
-		CheckImage:  cl.checkMarks,
-		Sickness:    cl.storage.sickness,
-		Log:         cl.log,
+		Deadline:    cl.deadline,
+		CheckImage: func(img *controller.Image) error {
+			if err := cl.checkMarks(img); err != nil {
+				return err
+			}
+			return cl.recordStorage(ctx, img)
+		},
+		Sickness: cl.storage.sickness,
+		Log:      cl.log,
 	})
 	return nil
 }
@@ -165,7 +171,7 @@ func (cl *cluster) waitForMetadata(ctx context.Context) error {
 		if errors.Is(err, quorum.ErrEnds) {
 			return err
 		}
-		if c := cl.compareVoters(); c.lacksMajority && errors.Is(ctx.Err(), context.DeadlineExceeded) {
+		if c := cl.compareVoters(); c.lacksMajority && (errors.Is(err, errRegistrationTimeout) || errors.Is(ctx.Err(), context.DeadlineExceeded)) {
 			return fmt.Errorf("no leader of the cluster was found: %w: %w", err, c.refusal())
 		}
 		return fmt.Errorf("metadata in %s: no leader of the cluster was found%s: %w", dir,
@@ -241,6 +247,7 @@ func (cl *cluster) connectMetadata() {
 		Lineage:      cl.lineage,
 		Marks:        &cl.marks,
 		Remains:      cl.readRemains,
+		BriefRemains: cl.readBriefRemains,
 		Recovery:     cl.recovery,
 		MetadataFS:   cl.cfg.MetadataFS,
 		MetadataPath: cl.storage.dirs.MetadataPath(),
@@ -341,8 +348,7 @@ func describeSearched(addresses []string) string {
 		return ""
 	}
 	slices.Sort(addresses)
-	return fmt.Sprintf(" at %s (most voters must start without waiting for each other's health checks; "+
-		"if a node has moved, add its new address to cluster.join)",
+	return fmt.Sprintf(" at %s (most voters must run; if a node has moved, add its new address to cluster.join)",
 		strings.Join(slices.Compact(addresses), ", "))
 }
 

@@ -17,25 +17,8 @@ const bucketWait = 15 * time.Second
 
 // readRemains reads what this node's directories can contribute to a recovery.
 func (cl *cluster) readRemains(ctx context.Context, image bool) (r quorum.Remains, err error) {
-	dirs := cl.storage.dirs
-	r = quorum.Remains{
-		Node: cl.nodeID, ClusterID: dirs.ClusterID(), Address: cl.calls.Address(), Directory: dirs.MetadataID().String(),
-		Seeds: cl.seeds(), Stopped: cl.raft == nil, Marks: dirs.Marks(), Settles: true,
-	}
-	if r.Recovery, err = quorum.LoadRecovery(dirs.MetadataPath()); err != nil {
+	if r, err = cl.readMetadataRemains(image); err != nil || !cl.settings.HasRole("broker") {
 		return r, err
-	}
-	if r.Copy, err = raft.Salvage(dirs.MetadataPath(), image); err != nil {
-		return r, fmt.Errorf("metadata in %s: %w", dirs.MetadataDir(), err)
-	}
-	if !cl.settings.HasRole("broker") {
-		return r, nil
-	}
-	for _, e := range cl.endpoints {
-		r.Advertised = append(r.Advertised, net.JoinHostPort(e.AdvertisedHost, fmt.Sprint(e.AdvertisedPort)))
-	}
-	for _, d := range dirs.Logs() {
-		r.Dirs = append(r.Dirs, d.ID)
 	}
 	r.Logs, r.Unreadable = cl.storage.replicas.Inventory()
 	if store, isTiered := cl.storage.bucket(); isTiered {
@@ -47,6 +30,54 @@ func (cl *cluster) readRemains(ctx context.Context, image bool) (r quorum.Remain
 		}
 	}
 	return r, nil
+}
+
+// readBriefRemains reads what decides whether the cluster recovers without a command.
+func (cl *cluster) readBriefRemains(_ context.Context, image bool) (quorum.Remains, error) {
+	r, err := cl.readMetadataRemains(true)
+	if err != nil {
+		return r, err
+	}
+	img, err := r.Image()
+	if err != nil {
+		return r, err
+	}
+	if r.Storage = new(img.StorageInRecovery(cl.nodeID, cl.storage.view(), true)); !image {
+		r.Snapshot = nil
+	}
+	return r, nil
+}
+
+func (cl *cluster) readMetadataRemains(image bool) (r quorum.Remains, err error) {
+	dirs := cl.storage.dirs
+	r = cl.describeRemains()
+	r.Stopped = cl.raft == nil
+	if r.Recovery, err = quorum.LoadRecovery(dirs.MetadataPath()); err != nil {
+		return r, err
+	}
+	if r.Copy, err = raft.Salvage(dirs.MetadataPath(), image); err != nil {
+		return r, fmt.Errorf("metadata in %s: %w", dirs.MetadataDir(), err)
+	}
+	return r, nil
+}
+
+// describeRemains returns the part of the remains that needs neither metadata nor open directories.
+func (cl *cluster) describeRemains() quorum.Remains {
+	dirs := cl.storage.dirs
+	r := quorum.Remains{
+		Node: cl.nodeID, ClusterID: dirs.ClusterID(), Address: cl.calls.Address(), Directory: dirs.MetadataID().String(),
+		Seeds: cl.seeds(), Marks: dirs.Marks(), Settles: true,
+	}
+	if !cl.settings.HasRole("broker") {
+		return r
+	}
+	for _, e := range cl.endpoints {
+		r.Advertised = append(r.Advertised, net.JoinHostPort(e.AdvertisedHost, fmt.Sprint(e.AdvertisedPort)))
+	}
+	for _, d := range dirs.Logs() {
+		r.Dirs = append(r.Dirs, d.ID)
+	}
+	return r
 }
 
 func (cl *cluster) recoveryRequest(ctx context.Context, o recovery.Options) (recovery.Request, error) {

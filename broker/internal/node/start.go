@@ -13,8 +13,8 @@ import (
 // startup is the state of a node's start. Its methods are the phases, in their order.
 type startup struct {
 	*Node
-	unlimited    context.Context // the caller's
-	limited      context.Context // also ends with the registration timeout, or with a fault
+	unlimited    context.Context // ends with the caller's, or with a fault
+	limited      context.Context // also ends with the registration timeout
 	endTimeout   context.CancelFunc
 	discovered   *bootstrap.Founding
 	hasOthers    bool                // see askForKafkaData
@@ -23,10 +23,10 @@ type startup struct {
 
 // Start starts a node and returns when it serves clients. ctx only limits the start.
 func Start(ctx context.Context, cfg Config) (_ *Node, err error) {
-	ctx, abort := context.WithCancelCause(ctx)
+	unlimited, abort := context.WithCancelCause(ctx)
 	defer abort(nil)
-	s := &startup{Node: newNode(cfg), unlimited: ctx, endTimeout: func() {}}
-	s.storage.starts = true
+	s := &startup{Node: newNode(cfg), unlimited: unlimited, endTimeout: func() {}}
+	s.storage.starts, s.cluster.abortStart = true, abort
 	s.storage.guard.Watch()
 	defer context.AfterFunc(s.failed, func() {
 		if err := s.Fault(); errors.Is(err, dirguard.ErrReplaced) { // a start can wait for other nodes without a limit
@@ -90,7 +90,7 @@ func (s *startup) openLogs() error {
 		return err
 	}
 	s.storage.beginBucketCheck()
-	return nil
+	return s.cluster.emptied.recover()
 }
 
 // openSource precedes the metadata, because a node with metadata has no first start any more: whatever
@@ -127,6 +127,8 @@ func (s *startup) register() error {
 			return err
 		}
 		s.cluster.reportOtherFolders(s.limited)
+	} else if err := s.cluster.recordStorage(s.limited, s.cluster.raft.Image()); err != nil {
+		return err
 	}
 	s.cluster.keepMarks()
 	return nil

@@ -70,7 +70,7 @@ func (cl *cluster) confirmBootstrap(ctx context.Context) error {
 
 // discardUnconfirmed empties a starting node whose last run has bootstrapped a cluster without confirming it.
 func (st *storage) discardUnconfirmed() error {
-	if !st.starts || st.cfg.Departure != nil { // a departure sets the cluster aside itself
+	if d := st.cfg.Departure; !st.starts || d != nil && !d.IsEmpty { // a departure sets the cluster aside itself
 		return nil
 	}
 	path, err := st.aside().DiscardUnconfirmed(st.cfg.Now(), mayHaveServed)

@@ -76,23 +76,25 @@ func (c *Cluster) checkReady(ids []int32) error {
 // AwaitInSync waits until all nodes are ready and agree on the metadata, the quorum has all the
 // voters that it can have, and all replicas are in sync.
 func (c *Cluster) AwaitInSync() {
-	began, ids := time.Now(), c.Brokers()
-	client := c.newClient()
+	began, client := time.Now(), c.newClient()
 	defer client.Close()
-	c.Await(InSyncWithin, "the cluster is in sync", func(ctx context.Context) error {
-		if err := c.checkReady(c.Nodes()); err != nil {
-			return err
-		}
-		voters, err := workload.Voters(ctx, client, c.Nodes())
-		if err != nil {
-			return err
-		}
-		if want := min((cmp.Or(c.options.Controllers, len(ids))-1)|1, 5); voters != want {
-			return fmt.Errorf("the quorum has %d voters, want %d", voters, want)
-		}
-		return workload.InSync(ctx, client, ids)
-	})
+	c.Await(InSyncWithin, "the cluster is in sync", func(ctx context.Context) error { return c.checkInSync(ctx, client) })
 	c.Logf("in sync after %v", time.Since(began).Round(time.Millisecond))
+}
+
+func (c *Cluster) checkInSync(ctx context.Context, client *kgo.Client) error {
+	if err := c.checkReady(c.Nodes()); err != nil {
+		return err
+	}
+	ids := c.Brokers()
+	voters, err := workload.Voters(ctx, client, c.Nodes())
+	if err != nil {
+		return err
+	}
+	if want := min((cmp.Or(c.options.Controllers, len(ids))-1)|1, 5); voters != want {
+		return fmt.Errorf("the quorum has %d voters, want %d", voters, want)
+	}
+	return workload.InSync(ctx, client, ids)
 }
 
 // Voters returns the voters of the metadata quorum, as a node reports them.

@@ -46,6 +46,7 @@ type Options struct {
 	Layout func(c *Cluster, id int32) []string
 	// Rebootstraps means that empty nodes may bootstrap further clusters, across which Raft's invariants do not hold.
 	Rebootstraps bool
+	Expendable   bool // the disks are those of containers without volumes
 }
 
 // FirstController is the id of the first dedicated controller.
@@ -151,7 +152,7 @@ func (c *Cluster) Add() int32 {
 func (c *Cluster) addHost(id int32) {
 	disk, err := testdisk.New(filepath.Join(c.dir, fmt.Sprint("node", id)), c.options.Seed<<8+uint64(id))
 	c.Must(err)
-	c.nodes[id] = &node{disk: disk}
+	c.nodes[id] = &node{disk: disk, isExpendable: c.options.Expendable}
 	c.ChangeAddress(id)
 }
 
@@ -221,8 +222,11 @@ func (c *Cluster) settings(id int32) *config.Static {
 	if c.options.Layout != nil {
 		quorum = c.options.Layout(c, id)
 	}
+	if c.node(id).isExpendable {
+		quorum = append(quorum, "internal.expendable.dirs="+strings.Join(c.logDirs(id), ","))
+	}
 	source, err := config.FromSets(slices.Concat(common,
-		[]string{"listeners=" + listeners, "log.dirs=" + strings.Join(c.logDirs(id), ",")}, quorum, c.options.Set))
+		[]string{"listeners=" + listeners, "log.dirs=" + strings.Join(c.logDirs(id), ",")}, quorum, c.options.Set, c.node(id).set))
 	c.Must(err)
 	settings, warnings, err := config.Resolve(source)
 	c.Must(err)

@@ -113,6 +113,12 @@ func TestEmptiedPartitionKeepsReturningLogs(t *testing.T) {
 					c.AwaitInSync()
 					c.Write("t", writes)
 					back()
+					if len(replicas) == 1 { // its replacement is missing in turn
+						c.Write("t", 3)
+						c.expectRecords(map[string]int{"t": 10})
+						c.expectStrays(1, "t", 0)
+						return
+					}
 					for _, id := range replicas {
 						c.expectStrays(id, "t", 1)
 					}
@@ -202,24 +208,77 @@ func (c *Cluster) expectNoLeaderOfT() {
 	}
 }
 
-func TestEmptiedReplicaWaitsForLogWithoutMetaProperties(t *testing.T) {
-	Run(t, emptiable(), func(c *Cluster) {
+// The directory gets a new id, so the partition's own is missing. By default, that is waited for.
+func TestEmptiedReplicaKeepsLogWithoutMetaProperties(t *testing.T) {
+	for _, policy := range []string{"wait", "continue"} {
+		Run(t, emptiable(), func(c *Cluster) {
+			c.CreateTopic("t", []int32{1, 2})
+			c.emptyBrokers(1, 2) // an earlier loss does not make the log an abandoned one
+			c.Write("t", 4)
+			c.Stop(1)
+			c.Crash(Kill, 2)
+			repair := c.Backup(2)
+			c.Must(os.Remove(filepath.Join(c.logDirs(2)[0], "meta.properties")))
+			c.swapVolumes(1)
+			c.node(2).set = []string{"lost.data.policy=" + policy}
+			c.Start(2)
+			if policy == "wait" {
+				c.expectNoLeaderOfT()
+				c.Stop(2)
+				repair()
+				c.Start(2)
+			}
+			c.expectRecords(map[string]int{"t": 4})
+			c.expectStrays(2, "t", 0)
+		})
+	}
+}
+
+// The controller has missed the brokers' stop, so the first one to return follows a leader that is gone, in its stand-in.
+func TestEmptiedUndoNeedsNoUnusedStandIn(t *testing.T) {
+	Run(t, inImage(oneController, "lost.data.policy=wait"), func(c *Cluster) {
 		c.CreateTopic("t", []int32{1, 2})
-		c.emptyBrokers(1, 2) // an earlier loss does not make the log an abandoned one
 		c.Write("t", 4)
-		c.Stop(1)
-		c.Crash(Kill, 2)
-		repair := c.Backup(2)
-		c.Must(os.Remove(filepath.Join(c.logDirs(2)[0], "meta.properties")))
-		c.swapVolumes(1)
-		c.Start(2)
-		c.expectNoLeaderOfT()
-		c.expectStrays(2, "t", 0)
-		c.Stop(2)
-		repair()
-		c.Start(2)
+		c.Crash(Kill, c.Nodes()...)
+		c.Start(FirstController)
+		back := c.swapVolumes(1, 2)
+		c.Sleep(time.Minute)
+		if leader := c.Partitions(1, "t")[0].Leader; leader >= 0 {
+			c.Errorf("broker %d leads", leader)
+		}
+		back()
 		c.expectRecords(map[string]int{"t": 4})
 	})
+}
+
+// Each broker in turn has run without its volume, and has copied the replicas to its stand-in.
+func TestEmptiedVolumesReturnTogether(t *testing.T) {
+	for _, isExpendable := range []bool{true, false} {
+		o := inImage(Options{Controllers: 1})
+		o.Expendable = false
+		Run(t, o, func(c *Cluster) {
+			c.CreateTopic("t", []int32{1, 2, 3})
+			var volumes []func()
+			for _, id := range c.Brokers() {
+				c.Write("t", 2)
+				c.Stop(id)
+				volumes = append(volumes, c.Backup(id))
+				c.node(id).isExpendable = isExpendable
+				c.emptyBrokers(id)
+			}
+			c.Stop(c.Brokers()...)
+			for i, id := range c.Brokers() {
+				volumes[i]()
+				c.node(id).isExpendable = false
+			}
+			c.Start(c.Brokers()...)
+			if !isExpendable {
+				c.expectNoLeaderOfT()
+				c.giveUp(c.remedies(0))
+			}
+			c.expectRecords(map[string]int{"t": 6})
+		})
+	}
 }
 
 func TestEmptiedPartitionsAndTransactions(t *testing.T) {

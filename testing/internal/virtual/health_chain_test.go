@@ -189,8 +189,9 @@ func TestHealthChainWithAuthorizer(t *testing.T) {
 		c.expectWaiting(bob, 1, clusterID, []string{"open"}, "secret", "absent")
 		c.expectWaiting(c.askOnly(1), 1, clusterID, []string{"open", "secret"})
 		c.expectWaiting(c.askOnly(2), 2, "", nil, "open")
-		for id, password := range map[int32]string{1: "wrong", 2: "tea"} {
-			_, err := kmsg.NewPtrMetadataRequest().RequestWith(c.Context(), asBob(id, password))
+		c.expectWaiting(asBob(2, "tea"), 2, "", nil, "open", "secret") // it has the users of broker 1
+		for _, id := range []int32{1, 2} {
+			_, err := kmsg.NewPtrMetadataRequest().RequestWith(c.Context(), asBob(id, "wrong"))
 			if err == nil || errors.Is(err, kerr.SaslAuthenticationFailed) {
 				c.Errorf("broker %d cannot verify the password, and returns %v; want a closed connection", id, err)
 			}

@@ -22,6 +22,9 @@ type node struct {
 	disk    *testdisk.Disk
 	badDisk atomic.Bool // the broker may exit because of it
 	process *process    // nil while the node is stopped
+
+	isExpendable bool     // the disk is a container's own, and not a named volume
+	set          []string // more configs of this node
 }
 
 // process is a broker from a Start to the next Stop or crash.

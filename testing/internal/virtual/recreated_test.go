@@ -53,11 +53,11 @@ func redpandaSeeds(seeds ...int32) func(*Cluster, int32) []string {
 	}
 }
 
-// inImage adds the image's default policy, and the replication factors of Apache's examples.
+// inImage adds the image's default policy without volumes, and the replication factors of Apache's examples.
 func inImage(o Options, set ...string) Options {
 	o.Set = append([]string{"internal.lost.data.policy.default=continue", "offsets.topic.replication.factor=1",
 		"min.insync.replicas=1", "group.initial.rebalance.delay.ms=0", "cluster.balance=off"}, set...)
-	o.Rebootstraps = true
+	o.Rebootstraps, o.Expendable = true, true
 	return o
 }
 
@@ -71,30 +71,10 @@ const (
 	othersFirst order = "the others start earlier"
 )
 
-// outcome is what becomes of a cluster.
-type outcome string
-
-const (
-	kept     outcome = "kept"     // with all records that a remaining node has
-	replaced outcome = "replaced" // the remaining nodes set their data aside
-	stuck    outcome = "stuck"    // until a remedy is followed
-)
-
 type layout struct {
 	name    string
 	options Options
 	subsets [][]int32 // up to symmetry
-	// minority returns the outcome if some voters keep their data, but no majority.
-	minority func(emptied []int32, o order) outcome
-}
-
-func unlessEmptyFirst(otherwise outcome) func([]int32, order) outcome {
-	return func(_ []int32, o order) outcome {
-		if o == emptyFirst {
-			return replaced
-		}
-		return otherwise
-	}
 }
 
 // prefixes returns the subsets of two groups of interchangeable nodes.
@@ -108,22 +88,14 @@ func prefixes(a, b []int32) (all [][]int32) {
 }
 
 var layouts = []layout{
-	{"one node", Options{Nodes: 1, Layout: staticVoters}, [][]int32{{1}}, nil},
-	{"combined", Options{Layout: staticVoters}, prefixes([]int32{1, 2, 3}, nil), unlessEmptyFirst(kept)},
-	{"one controller", Options{Nodes: 2, Controllers: 1, Layout: staticVoters}, prefixes([]int32{1, 2}, []int32{101}), nil},
-	{"three controllers", Options{Controllers: 3, Layout: staticVoters}, prefixes([]int32{1, 2, 3}, []int32{101, 102, 103}),
-		unlessEmptyFirst(kept)},
-	{"ZooKeeper, two brokers", Options{Nodes: 2, Layout: withZooKeeper}, prefixes([]int32{1}, []int32{2}), nil},
-	{"ZooKeeper", Options{Layout: withZooKeeper}, prefixes([]int32{1, 2, 3}, nil), unlessEmptyFirst(stuck)},
-	{"Redpanda, all seeds", Options{Layout: redpandaSeeds(1, 2, 3)}, prefixes([]int32{1}, []int32{2, 3}),
-		func([]int32, order) outcome { return stuck }},
-	{"Redpanda, one seed", Options{Layout: redpandaSeeds(1)}, prefixes([]int32{1}, []int32{2, 3}),
-		func(emptied []int32, _ order) outcome {
-			if emptied[0] == 1 { // it knows no other node
-				return replaced
-			}
-			return stuck
-		}},
+	{"one node", Options{Nodes: 1, Layout: staticVoters}, [][]int32{{1}}},
+	{"combined", Options{Layout: staticVoters}, prefixes([]int32{1, 2, 3}, nil)},
+	{"one controller", Options{Nodes: 2, Controllers: 1, Layout: staticVoters}, prefixes([]int32{1, 2}, []int32{101})},
+	{"three controllers", Options{Controllers: 3, Layout: staticVoters}, prefixes([]int32{1, 2, 3}, []int32{101, 102, 103})},
+	{"ZooKeeper, two brokers", Options{Nodes: 2, Layout: withZooKeeper}, prefixes([]int32{1}, []int32{2})},
+	{"ZooKeeper", Options{Layout: withZooKeeper}, prefixes([]int32{1, 2, 3}, nil)},
+	{"Redpanda, all seeds", Options{Layout: redpandaSeeds(1, 2, 3)}, prefixes([]int32{1}, []int32{2, 3})},
+	{"Redpanda, one seed", Options{Layout: redpandaSeeds(1)}, prefixes([]int32{1}, []int32{2, 3})},
 }
 
 // The seed decides which cases have a configured cluster id. The soak runs each with and without.
@@ -139,7 +111,7 @@ func TestRecreatedNodes(t *testing.T) {
 				for j, set := range [][]string{nil, {fixedClusterID}} {
 					if (n+uint64(i+j))%2 == 0 || os.Getenv("WEIR_VIRTUAL_SOAK") != "" {
 						t.Run(fmt.Sprintf("%s/%v/%s/fixed id %t", l.name, emptied, o, set != nil), func(t *testing.T) {
-							Run(t, inImage(l.options, set...), func(c *Cluster) { c.playRecreation(l, emptied, o) })
+							Run(t, inImage(l.options, set...), func(c *Cluster) { c.playRecreation(emptied, o) })
 						})
 					}
 				}
@@ -148,38 +120,19 @@ func TestRecreatedNodes(t *testing.T) {
 	}
 }
 
-func (c *Cluster) playRecreation(l layout, emptied []int32, o order) {
+func (c *Cluster) playRecreation(emptied []int32, o order) {
 	c.useEveryPartition("before")
-	others, voters := c.Nodes(emptied...), c.Voters(1)
-	want := kept
-	if left := slices.DeleteFunc(slices.Clone(voters), func(id int32) bool { return slices.Contains(emptied, id) }); len(left) == 0 {
-		want = replaced
-	} else if 2*len(left) <= len(voters) {
-		want = l.minority(emptied, o)
-	}
 	c.recreate(o, emptied...)
-	if want == stuck {
-		for _, id := range emptied {
-			c.expectLogged(fmt.Sprintf(`node%d level=ERROR msg="this empty node can neither join`, id))
-		}
-		c.expectLogged("weir cluster recover")
-		c.Stop(c.Nodes()...)
-		c.Recover(others[0])
-		c.Start(others[0])
-		c.AwaitReady(others[0])
-		c.Start(emptied...)
-	}
 	c.AwaitInSync()
+	if isKept := slices.Contains(c.Topics(1), "single"); isKept != (len(c.Nodes(emptied...)) > 0) {
+		c.Errorf("the cluster has kept its topics: %t", isKept)
+	}
 	var records []int32 // the partitions that must still have theirs
-	if brokers := c.Brokers(emptied...); want != replaced && len(brokers) > 0 {
+	if brokers := c.Brokers(emptied...); len(brokers) > 0 {
 		records = append([]int32{0}, brokers...)
 	}
 	c.expectValue(c.useEveryPartition("after"), "before", records...)
-	for _, id := range others {
-		if has := len(c.setAside(id)) > 0; has != (want == replaced) {
-			c.Errorf("the cluster should be %s, but node %d has set aside %v", want, id, c.setAside(id))
-		}
-	}
+	c.expectNothingAside(c.Nodes(emptied...)...)
 	if c.Logged("has exited: ") > 0 {
 		c.Errorf("a node has needed a restart policy")
 	}

@@ -4,12 +4,16 @@ package virtual
 
 import (
 	"context"
-	"fmt"
+	"math/rand/v2"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"weir/testing/testseed"
 )
 
 var oneController = Options{Nodes: 2, Controllers: 1, Layout: staticVoters}
@@ -20,12 +24,30 @@ func withAndWithoutClusterID(t *testing.T, o Options, story func(*Cluster)) {
 	t.Run("fixed id", func(t *testing.T) { Run(t, o, story) })
 }
 
-func (c *Cluster) expectNothingAside() {
-	for _, id := range c.Nodes() {
+func (c *Cluster) expectNothingAside(ids ...int32) {
+	for _, id := range ids {
 		if paths := c.setAside(id); len(paths) > 0 {
 			c.Errorf("node %d has set aside %v", id, paths)
 		}
 	}
+}
+
+// replaceCluster leaves the brokers as cb38d5a1 did after the controller had been recreated: in a new cluster, with the
+// old one's data set aside. The result mounts the controller's old volume.
+func (c *Cluster) replaceCluster() (mount func()) {
+	c.Stop(c.Nodes()...)
+	mount = c.Backup(FirstController)
+	c.Wipe(FirstController)
+	c.node(FirstController).set = []string{"lost.data.policy=wait"} // it does not yield
+	c.Start(c.Nodes()...)
+	c.node(FirstController).set = nil
+	c.Sleep(15 * time.Second)
+	c.expectNothingAside(c.Nodes()...)
+	for _, id := range c.Brokers() {
+		c.giveUp(map[int32]string{id: c.ownRemedy(id)})
+	}
+	c.AwaitInSync()
+	return mount
 }
 
 // The brokers follow the controller's volume in both directions, and no record of either cluster is lost or mixed.
@@ -34,11 +56,13 @@ func TestControllerVolumeReturns(t *testing.T) {
 	o.TwoDirs = true
 	withAndWithoutClusterID(t, o, func(c *Cluster) {
 		c.useEveryPartition("first")
-		c.Stop(FirstController)
-		volume := c.Backup(FirstController)
-		c.recreate(othersRun, FirstController)
-		c.AwaitInSync()
+		volume := c.replaceCluster()
 		c.useEveryPartition("second")
+		for _, id := range c.Brokers() {
+			c.node(id).set = nil
+		}
+		c.Stop(c.Brokers()...)
+		c.Start(c.Brokers()...)
 		for _, values := range [][2]string{{"first", "second"}, {"second", "first"}} {
 			c.Stop(FirstController)
 			current := c.Backup(FirstController)
@@ -57,67 +81,58 @@ func TestControllerVolumeReturns(t *testing.T) {
 	})
 }
 
-// The returning broker's metadata is further ahead than the new cluster's, which must not take that for its own rollback.
+// Neither cluster is fresh, so the operator chooses. The returning broker's metadata is further ahead than the new
+// cluster's, which must not take that for its own rollback.
 func TestVolumeOfReplacedClusterReturns(t *testing.T) {
-	withAndWithoutClusterID(t, inImage(oneController), func(c *Cluster) {
-		c.useEveryPartition("first")
-		for range 3 {
-			c.Stop(c.Nodes()...)
-			c.Start(c.Nodes()...)
+	for _, keepsOld := range []bool{false, true} {
+		withAndWithoutClusterID(t, inImage(oneController), func(c *Cluster) {
+			c.useEveryPartition("first")
+			for range 3 {
+				c.Stop(c.Nodes()...)
+				c.Start(c.Nodes()...)
+				c.AwaitInSync()
+			}
+			c.Stop(2)
+			volume := c.Backup(2)
+			c.recreate(together, c.Nodes()...)
 			c.AwaitInSync()
-		}
-		c.Stop(2)
-		volume := c.Backup(2)
-		c.recreate(together, c.Nodes()...)
-		c.AwaitInSync()
-		c.useEveryPartition("second")
-		c.Stop(c.Nodes()...)
-		volume()
-		c.Start(2)
-		c.Sleep(5 * time.Second)
-		c.Start(c.Nodes()...)
-		c.AwaitInSync()
-		found := c.useEveryPartition("third")
-		c.expectValue(found, "first")
-		c.expectValue(found, "second", 0, 1)
-	})
+			c.useEveryPartition("second")
+			c.Sleep(5 * time.Minute)
+			c.Stop(2)
+			volume()
+			c.Start(2)
+			c.Sleep(2 * time.Minute)
+			c.expectNothingAside(c.Nodes()...)
+			first, second := []int32(nil), []int32{0, 1}
+			if keepsOld {
+				first, second = []int32{0, 2}, nil
+				c.giveUp(map[int32]string{1: c.ownRemedy(1), FirstController: c.ownRemedy(FirstController)})
+			} else {
+				c.giveUp(map[int32]string{2: c.ownRemedy(2)})
+			}
+			c.AwaitInSync()
+			found := c.useEveryPartition("third")
+			c.expectValue(found, "first", first...)
+			c.expectValue(found, "second", second...)
+		})
+	}
 }
 
-// The third controller still leads the new cluster when the other two return.
-func TestMajorityOfOldVolumesReturns(t *testing.T) {
-	Run(t, inImage(Options{Nodes: 2, Controllers: 3, Layout: staticVoters}, fixedClusterID), func(c *Cluster) {
-		c.useEveryPartition("before")
-		c.Stop(101, 102)
-		first, second := c.Backup(101), c.Backup(102)
-		c.recreate(emptyFirst, 101, 102)
-		c.AwaitInSync()
-		for i := 0; c.Controller() != 103 && i < 10; i++ {
-			id := c.Controller()
-			c.Stop(id)
-			c.Sleep(5 * time.Second)
-			c.Start(id)
-			c.AwaitInSync()
-		}
-		c.Crash(Kill, 101, 102)
-		first()
-		second()
-		c.Start(101, 102)
-		c.Sleep(15 * time.Second)
-		c.AwaitInSync()
-		c.expectValue(c.useEveryPartition("after"), "before", 0, 1, 2)
-	})
-}
-
+// The old controller is back before the brokers have joined the cluster for which they have set their data aside.
 func TestOldClusterReturnsBeforeTheRejoin(t *testing.T) {
 	withAndWithoutClusterID(t, inImage(oneController), func(c *Cluster) {
 		c.useEveryPartition("before")
-		c.Stop(FirstController)
+		c.Stop(c.Nodes()...)
 		volume := c.Backup(FirstController)
 		c.Wipe(FirstController)
-		c.Start(FirstController)
+		c.node(FirstController).set = []string{"lost.data.policy=wait"}
+		c.Start(c.Nodes()...)
+		c.Sleep(15 * time.Second)
+		c.giveUp(map[int32]string{1: c.ownRemedy(1)})
 		c.awaitSetAside(1)
 		c.Crash(Kill, FirstController)
 		volume()
+		c.node(FirstController).set = nil
 		c.Start(FirstController)
 		c.Sleep(15 * time.Second)
 		c.AwaitInSync()
@@ -134,20 +149,66 @@ func (c *Cluster) awaitSetAside(id int32) {
 	}
 }
 
+// A silent member may have the newest metadata. It is waited for until it starts, or until it is given up.
 func TestSilenceProvesNothing(t *testing.T) {
-	withAndWithoutClusterID(t, inImage(Options{Layout: redpandaSeeds(1)}), func(c *Cluster) {
-		c.useEveryPartition("before")
-		c.Stop(1, 2)
-		c.Wipe(1)
-		c.Start(1)
-		c.Sleep(3 * time.Minute)
-		c.expectNothingAside()
-		c.Start(2)
-		c.Sleep(15 * time.Second)
-		c.AwaitInSync()
-		c.expectValue(c.useEveryPartition("after"), "before", 0, 2, 3)
-		c.expectLogged("still has a quorum and has this node as a member")
-	})
+	for _, returns := range []bool{true, false} {
+		withAndWithoutClusterID(t, inImage(Options{Layout: redpandaSeeds(1)}), func(c *Cluster) {
+			c.useEveryPartition("before")
+			c.Stop(1, 2)
+			c.Wipe(1)
+			c.Start(1)
+			c.Sleep(3 * time.Minute)
+			c.expectNothingAside(2, 3)
+			c.expectLogged("It waits for nodes [2]")
+			if c.Logged("recovered the cluster") > 0 {
+				c.Errorf("the cluster was recovered without node 2")
+			}
+			if returns {
+				c.Start(2)
+				c.AwaitInSync()
+				c.expectValue(c.useEveryPartition("after"), "before", 0, 2, 3)
+				return
+			}
+			c.giveUp(c.remedies(0))
+			c.AwaitReady(1, 3)
+			c.Write("replicated", 1)
+			if records := c.Read("replicated"); len(records) != 2 {
+				c.Errorf("got %d records, want 2", len(records))
+			}
+		})
+	}
+}
+
+// Another cluster has had a node with this id at this address.
+func TestStrangerKeepsItsData(t *testing.T) {
+	for name, change := range map[string]func(*Cluster){
+		"older than five minutes": func(c *Cluster) { c.node(3).set = append(c.node(3).set, "node.id=3") },
+		"on a volume":             func(c *Cluster) { c.node(3).set, c.node(3).isExpendable = append(c.node(3).set, "node.id=3"), false },
+		"another id":              func(c *Cluster) { c.node(3).set = append(c.node(3).set, "node.id=7") },
+	} {
+		t.Run(name, func(t *testing.T) {
+			Run(t, inImage(Options{}, "default.replication.factor=1"), func(c *Cluster) {
+				c.Stop(c.Nodes()...)
+				c.Wipe(3)
+				c.node(3).set = []string{"cluster.join="}
+				change(c)
+				c.Start(3)
+				c.AwaitReady(3)
+				_, err := kadm.NewClient(c.Client(kgo.SeedBrokers(c.addresses(3)...))).CreateTopic(c.Context(), 1, 1, nil, "own")
+				c.Must(err)
+				if name == "older than five minutes" {
+					c.Sleep(5 * time.Minute)
+				}
+				for _, id := range []int32{1, 2} { // without a quorum, and with one
+					c.Start(id)
+					c.Sleep(30 * time.Second)
+				}
+				if c.expectNothingAside(c.Nodes()...); !slices.Contains(c.Topics(3), "own") {
+					c.Errorf("the stranger has the topics %v", c.Topics(3))
+				}
+			})
+		})
+	}
 }
 
 func TestOlderCopyStillNeedsRecovery(t *testing.T) {
@@ -161,7 +222,7 @@ func TestOlderCopyStillNeedsRecovery(t *testing.T) {
 		c.AwaitReady(FirstController)
 		c.Start(1, 2)
 		c.AwaitAdvice(1, 2)
-		c.expectNothingAside()
+		c.expectNothingAside(c.Nodes()...)
 	})
 }
 
@@ -174,34 +235,54 @@ func TestWaitKeepsDataInPlace(t *testing.T) {
 				c.useEveryPartition("before")
 				c.expectLogged("lost.data.policy=wait")
 				c.options.Set = append(c.options.Set, "internal.lost.data.policy.default=continue")
-				c.AllowRecoveryAdvice(true)
 				c.recreate(together, FirstController)
-				c.AwaitAdvice(1, 2)
-				c.expectLogged("set lost.data.policy=continue")
-				c.expectNothingAside()
-				c.Stop(1, 2)
-				c.options.Set = append(c.options.Set, "lost.data.policy=continue")
-				c.AllowRecoveryAdvice(false)
-				c.Start(1, 2)
+				c.Sleep(2 * time.Minute)
+				c.expectNothingAside(c.Brokers()...)
+				if c.checkReady([]int32{1}) == nil || c.Logged("has exited: ") > 0 {
+					c.Errorf("broker 1 has not waited")
+				}
+				c.giveUp(c.remedies(0))
 				c.AwaitInSync()
-				c.expectValue(c.useEveryPartition("after"), "before")
+				c.expectValue(c.useEveryPartition("after"), "before", 0, 1, 2)
 			})
 		})
 	}
 }
 
-// The other remedy of a lost quorum. The empty nodes keep running meanwhile.
+// The empty nodes keep running while the last volume is removed too.
 func TestEmptyTheLastVoter(t *testing.T) {
-	for name, layout := range map[string]func(*Cluster, int32) []string{"ZooKeeper": withZooKeeper, "Redpanda": redpandaSeeds(1, 2, 3)} {
+	for name, o := range map[string]Options{"ZooKeeper": {Layout: withZooKeeper}, "Redpanda": {Layout: redpandaSeeds(1, 2, 3)},
+		"combined": {Layout: staticVoters}, "secured": {Nodes: 2, Controllers: 1}} {
 		t.Run(name, func(t *testing.T) {
-			Run(t, inImage(Options{Layout: layout}), func(c *Cluster) {
-				c.recreate(othersRun, 1, 2)
-				c.recreate(othersRun, 3)
+			o = inImage(o)
+			o.Expendable = false
+			Run(t, o, func(c *Cluster) {
+				c.recreate(othersRun, c.Nodes(2)...)
+				c.expectLogged("mount their volumes again")
+				c.recreate(othersRun, 2)
 				c.Must(c.checkReady(c.Nodes()))
 				c.useEveryPartition("after")
 			})
 		})
 	}
+}
+
+// The remaining voter could have been the controller.
+func TestSurvivorsWaitApplies(t *testing.T) {
+	Run(t, inImage(Options{Layout: staticVoters}), func(c *Cluster) {
+		c.useEveryPartition("before")
+		c.Stop(3)
+		c.node(3).set = []string{"lost.data.policy=wait"}
+		c.Start(3)
+		c.AwaitInSync()
+		c.recreate(othersRun, 1, 2)
+		if s := c.Status(3); c.Logged("recovered the cluster") > 0 || !strings.Contains(s.Warning(), "set lost.data.directories=") {
+			c.Errorf("the cluster does not wait, or its status says: %s", s.Warning())
+		}
+		c.giveUp(c.remedies(0))
+		c.AwaitInSync()
+		c.expectValue(c.useEveryPartition("after"), "before", 0, 3)
+	})
 }
 
 func TestRecreatedWithoutNodeIDs(t *testing.T) {
@@ -213,7 +294,16 @@ func TestRecreatedWithoutNodeIDs(t *testing.T) {
 		c.expectValue(c.useEveryPartition("yielded"), "before", 0, 2, 3)
 		c.recreate(othersRun, 1, 2)
 		c.AwaitInSync()
-		c.expectValue(c.useEveryPartition("replaced"), "before")
+		c.Stop(1, 2) // the second one finds only an empty seed
+		for _, id := range []int32{1, 2} {
+			c.Wipe(id)
+			c.Start(id)
+			c.Sleep(10 * time.Second)
+		}
+		c.AwaitInSync()
+		survivor, err := c.Broker(3)
+		c.Must(err)
+		c.expectValue(c.useEveryPartition("recovered"), "before", 0, survivor.NodeID())
 	})
 }
 
@@ -222,7 +312,7 @@ func TestRecreatedSecuredControllers(t *testing.T) {
 		c.useEveryPartition("before")
 		c.recreate(othersRun, c.Controllers()...)
 		c.AwaitInSync()
-		c.expectValue(c.useEveryPartition("after"), "before")
+		c.expectValue(c.useEveryPartition("after"), "before", 0, 1, 2)
 	})
 }
 
@@ -241,25 +331,23 @@ func TestRecreatedWithAuthorizer(t *testing.T) {
 	}
 }
 
-func TestStopWhileRejoining(t *testing.T) {
-	for _, how := range []Crash{"", Kill, PowerFailure} {
-		t.Run(fmt.Sprint("crash ", how), func(t *testing.T) {
+// The emptied controller ends at any point between its own bootstrap and the end of the recovery.
+func TestStopWhileRecovering(t *testing.T) {
+	r := rand.New(rand.NewPCG(testseed.Get(t), 0))
+	for _, how := range []Crash{Kill, PowerFailure} {
+		t.Run(string(how), func(t *testing.T) {
 			Run(t, inImage(oneController, fixedClusterID), func(c *Cluster) {
 				c.useEveryPartition("before")
-				c.Stop(FirstController)
-				c.Wipe(FirstController)
-				c.Start(FirstController)
-				c.awaitSetAside(1)
-				if c.Isolate(1); how == "" {
-					c.Stop(1)
-				} else {
-					c.Crash(how, 1)
+				for nth := 1 + r.IntN(12); nth < 200; nth += 12 {
+					c.Stop(FirstController)
+					c.Wipe(FirstController)
+					c.Start(FirstController)
+					c.CrashMidway(how, FirstController, nth)
+					c.Start(FirstController)
+					c.Sleep(15 * time.Second)
+					c.AwaitInSync()
 				}
-				c.Heal()
-				c.Start(1)
-				c.Sleep(15 * time.Second)
-				c.AwaitInSync()
-				c.expectValue(c.useEveryPartition("after"), "before")
+				c.expectValue(c.useEveryPartition("after"), "before", 0, 1, 2)
 			})
 		})
 	}
@@ -284,10 +372,7 @@ func TestReplacedClusterKeepsItsObjects(t *testing.T) {
 			return s
 		}
 		first := fill("first")
-		c.Stop(FirstController)
-		volume := c.Backup(FirstController)
-		c.recreate(othersRun, FirstController)
-		c.AwaitInSync()
+		volume := c.replaceCluster()
 		fill("second")
 		c.Sleep(10 * time.Minute)
 		c.Stop(FirstController)

@@ -1,8 +1,6 @@
 package cluster_test
 
 import (
-	"maps"
-	"slices"
 	"strings"
 	"testing"
 
@@ -27,7 +25,6 @@ func TestRecoveryAndPolicyAreReported(t *testing.T) {
 	for partitions := range 2 {
 		r := controller.AutomaticRecovery{Number: int32(partitions + 1), AtMs: 60_000, Emptied: []int32{1, 3}, Partitions: partitions}
 		err := testbed.NodeOf(c.Broker(1)).Raft().Propose(t.Context(), r.Record(),
-			controller.NodeStorage{Dirs: []controller.NodeDir{{Path: "/default"}}}.Record(2),
 			controller.NodeStorage{Policy: controller.ContinueWithoutData, Dirs: []controller.NodeDir{
 				{Path: "/volume"}, {Path: "/tmpfs", Expendable: true}, {Path: "/gone", Missing: true}}}.Record(3))
 		if err != nil {
@@ -46,7 +43,7 @@ func TestRecoveryAndPolicyAreReported(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if !maps.EqualFunc(s.VolumesAtRisk, map[int32][]string{3: {"/volume"}}, slices.Equal) {
+	if got := s.VolumesAtRisk[3]; len(s.VolumesAtRisk) != 1 || len(got) != 3 || !strings.HasSuffix(got[1], " of node 2") || got[2] != "/volume" {
 		t.Errorf("the volumes at risk are %v", s.VolumesAtRisk)
 	}
 	notes := strings.Join(s.Notes(), "\n")

@@ -1,0 +1,53 @@
+package container
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"weir/config"
+)
+
+func TestExpendableDirectories(t *testing.T) {
+	defer func(was bool) { kubernetes = was }(kubernetes)
+	kubernetes = false
+	root, err := filepath.EvalSymlinks(t.TempDir())
+	if err != nil {
+		t.Fatal(err)
+	}
+	mounts := "1 0 0:1 / / rw - overlay overlay rw\n"
+	for name, source := range map[string]string{
+		"anonymous": "/var/lib/docker/volumes/" + strings.Repeat("a1", 32) + "/_data rw - ext4", "named": "/var/lib/docker/volumes/kafka/_data rw - ext4",
+		"bound": "/home/ann/kafka rw - ext4", "tmpfs": "/ rw - tmpfs", "host-tmpfs": "/kafka rw - tmpfs", "disk": "/ rw - xfs",
+	} {
+		source, rest, _ := strings.Cut(source, " ")
+		mounts += fmt.Sprintf("2 1 0:2 %s %s/%s %s none rw\n", source, root, name, rest)
+		if err := errors.Join(os.Mkdir(root+"/"+name, 0o755), os.Symlink(name, root+"/to-"+name)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if err := os.Symlink("late/disk", root+"/dangling"); err != nil {
+		t.Fatal(err)
+	}
+	list := func(mounts, key, dir string) []string {
+		got, _ := expendable(mounts, []config.Source{config.FromMap("test", map[string]string{key: root + "/" + dir})}).Lookup("internal.expendable.dirs")
+		return strings.Split(got, ",")
+	}
+	for dir, want := range map[string]bool{
+		"own/new": true, "anonymous": true, "anonymous/new": true, "tmpfs": true, "to-tmpfs/new": true,
+		"named": false, "named/new": false, "to-named": false, "to-named/new": false, "bound": false, "host-tmpfs": false, "disk": false, "dangling": false,
+	} {
+		for _, key := range []string{"log.dirs", "log.dir", "metadata.log.dir"} {
+			if got := list(mounts, key, dir); slices.Contains(got, root+"/"+dir) != want || !slices.Contains(got, root+"/anonymous") {
+				t.Errorf("%s=%s: the expendable directories are %v", key, dir, got)
+			}
+		}
+	}
+	if got := list("", "log.dirs", "own"); got[0] != "" {
+		t.Errorf("without a list of mounts, %v are expendable", got)
+	}
+}
