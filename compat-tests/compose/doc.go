@@ -8,8 +8,8 @@
 // the file (see dial). Health checks and other containers see the advertised addresses as they are
 // written; they would not if the tests wrote other ports into the variables.
 //
-// TestRecreate and TestRecipe are exceptions: they edit the files, and run the Compose program
-// (project_test.go).
+// The tests of recreate_test.go and TestRecipe are exceptions: they edit the files, and run the
+// Compose program (project_test.go).
 //
 // Start reading at files in compose_test.go.
 package compose

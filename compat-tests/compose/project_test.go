@@ -28,6 +28,7 @@ type project struct {
 	path    string
 	ports   map[string][]string // service and port, by the address that the file publishes
 	actual  sync.Map            // the addresses that Docker has chosen instead
+	volumes []string            // of earlier containers
 }
 
 func findCompose(t *testing.T) []string {
@@ -71,6 +72,9 @@ func newProject(t *testing.T, name string, omitted ...string) *project {
 			t.Log(logs)
 		}
 		p.compose("down", "--volumes", "--timeout", "0")
+		if len(p.volumes) > 0 {
+			p.must(exec.Command("docker", append([]string{"volume", "rm", "--force"}, p.volumes...)...).Run())
+		}
 	})
 	return p
 }
@@ -91,8 +95,10 @@ func (p *project) publish(service, published string, target uint32) {
 }
 
 func (p *project) setVariable(name, value string, services ...string) {
-	for _, s := range services {
-		p.Services[s].Environment[name] = &value
+	for _, service := range services {
+		s := p.Services[service]
+		s.Environment = types.MappingWithEquals{}.OverrideBy(s.Environment).OverrideBy(types.MappingWithEquals{name: &value})
+		p.Services[service] = s
 	}
 }
 
@@ -140,11 +146,60 @@ func (p *project) up(services ...string) {
 	p.actual.Clear()
 }
 
-// empty removes the container of a service, and its volume.
-func (p *project) empty(service string) {
+func (p *project) down(flags ...string) {
 	p.t.Helper()
-	p.compose("rm", "--stop", "--force", "--volumes", service)
-	p.docker("volume", "rm", p.Volumes[p.Services[service].Volumes[0].Source].Name)
+	p.noteVolumes()
+	p.compose(append([]string{"down"}, flags...)...)
+}
+
+// noteVolumes lets the cleanup find anonymous volumes that Compose is about to leave behind.
+func (p *project) noteVolumes() {
+	p.t.Helper()
+	containers := strings.Fields(p.compose("ps", "--all", "--quiet"))
+	names := p.docker(append([]string{"inspect", "--format", "{{range .Mounts}}{{.Name}} {{end}}"}, containers...)...)
+	p.volumes = append(p.volumes, strings.Fields(names)...)
+}
+
+// renew recreates the containers of services with new anonymous volumes.
+func (p *project) renew(services ...string) {
+	p.t.Helper()
+	p.noteVolumes()
+	p.up(append([]string{"--no-deps", "--force-recreate", "--renew-anon-volumes"}, services...)...)
+}
+
+// mount gives a service a named volume as its only one.
+func (p *project) mount(service string, v types.ServiceVolumeConfig) {
+	if p.Volumes == nil {
+		p.Volumes = types.Volumes{}
+	}
+	p.Volumes[v.Source] = types.VolumeConfig{Name: p.Name + "_" + v.Source}
+	s := p.Services[service]
+	s.Volumes = []types.ServiceVolumeConfig{v}
+	p.Services[service] = s
+}
+
+// unmount removes the volumes from services in the file.
+func (p *project) unmount(services ...string) (undo func()) {
+	old := map[string]types.ServiceVolumeConfig{}
+	for _, name := range services {
+		s := p.Services[name]
+		old[name], s.Volumes = s.Volumes[0], nil
+		p.Services[name] = s
+	}
+	return func() {
+		for name, v := range old {
+			p.mount(name, v)
+		}
+	}
+}
+
+// removeVolumes removes the containers of services, and their volumes.
+func (p *project) removeVolumes(services ...string) {
+	p.t.Helper()
+	p.compose(append([]string{"rm", "--stop", "--force", "--volumes"}, services...)...)
+	for _, name := range services {
+		p.docker("volume", "rm", p.Volumes[p.Services[name].Volumes[0].Source].Name)
+	}
 }
 
 // process identifies the current run of a service.
