@@ -22,7 +22,7 @@ func TestExpendableDirectories(t *testing.T) {
 	mounts := "1 0 0:1 / / rw - overlay overlay rw\n"
 	for name, source := range map[string]string{
 		"anonymous": "/var/lib/docker/volumes/" + strings.Repeat("a1", 32) + "/_data rw - ext4", "named": "/var/lib/docker/volumes/kafka/_data rw - ext4",
-		"bound": "/home/ann/kafka rw - ext4", "tmpfs": "/ rw - tmpfs", "host-tmpfs": "/kafka rw - tmpfs", "disk": "/ rw - xfs",
+		"bound": "/srv/kafka rw - ext4", "tmpfs": "/ rw - tmpfs", "host-tmpfs": "/kafka rw - tmpfs", "disk": "/ rw - xfs",
 	} {
 		source, rest, _ := strings.Cut(source, " ")
 		mounts += fmt.Sprintf("2 1 0:2 %s %s/%s %s none rw\n", source, root, name, rest)
