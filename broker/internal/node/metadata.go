@@ -68,7 +68,7 @@ func (cl *cluster) startMetadata(ctx context.Context, discovered *bootstrap.Foun
 	cl.tasks.start(func() { cl.abortWithMetadata(ctx) })
 	cl.logins.SetMetadata(node.LastKnown)
 	cl.connectMetadata()
-	cl.logins.SetListenerKinds(cl.watcher.ListenerAt)
+	cl.logins.SetListenerKinds(cl.listenerAt)
 	cl.raft.Subscribe(cl.probeNewBrokers)
 	cl.raft.Subscribe(cl.storage.source.apply)
 	cl.raft.Subscribe(cl.storage.tiered.Apply)

@@ -40,6 +40,15 @@ func (cl *cluster) storedListeners(stored raft.Copy, others login.ListenerKind) 
 	}
 }
 
+// listenerAt also knows the node whose summons this one has followed, which may not have registered again yet.
+func (cl *cluster) listenerAt(address string) login.ListenerKind {
+	kind := cl.watcher.ListenerAt(address)
+	if d := cl.cfg.Departure; kind == login.UnknownListener && d != nil && slices.Index(d.Join, address) == 0 {
+		return d.Listener
+	}
+	return kind
+}
+
 // useStoredListeners serves a sole voter, which asks its peers and elects itself before Raft has started. Others
 // seldom need the stored metadata.
 func (cl *cluster) useStoredListeners() {
