@@ -2,6 +2,7 @@ package compose
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -216,7 +217,7 @@ func (p *project) awaitOutput(pattern string, args ...string) (match []string) {
 		out, err := p.try(args...)
 		all := regexp.MustCompile(pattern).FindAllStringSubmatch(out, -1)
 		if err != nil || all == nil {
-			return fmt.Errorf("compose %s does not print %s (error: %v):\n%s", strings.Join(args, " "), pattern, err, out)
+			return errors.Join(err, fmt.Errorf("compose %s does not print %s:\n%s", strings.Join(args, " "), pattern, out))
 		}
 		match = all[len(all)-1]
 		return nil
