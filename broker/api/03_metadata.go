@@ -43,6 +43,7 @@ func metadata(s *Server, c *Call, q *kmsg.MetadataRequest) (Response, error) {
 	if lacksTopics {
 		hooks.onTopicsMissing(w)
 	}
+	hooks.onTopicLookup(w, q)
 	if err := c.reserveAnswer(w.estimateSize()); err != nil {
 		return nil, err
 	}

@@ -4,6 +4,7 @@ import (
 	"weir/broker/fault"
 	"weir/broker/observer"
 	"weir/broker/stale"
+	"weir/internal/findings"
 )
 
 // hooks is the state of one request for the three features that Kafka does not have: resets
@@ -55,6 +56,8 @@ type sessionHooks struct {
 	tracked    *stale.Conn       // nil until a request is tracked
 	subscriber *fault.Connection // nil until it is in fault.Subscriptions, which outlives the connection
 	hasFetched bool              // as a consumer
+	wasListed  bool              // offered to fault.Clients
+	listed     *findings.Client  // nil unless fault.Clients counts the connection
 }
 
 // beginHooks returns the hooks of a request that resets do not concern, or not yet.
@@ -69,6 +72,12 @@ func (s *Server) observedConn(c *Call) *observer.Conn {
 		return nil
 	}
 	who.hooks.observed.Identify(c.Header.ClientID, who.RemoteHost, who.SoftwareName, who.Peer)
+	if x := &who.hooks; s.Faults != nil && !x.wasListed {
+		x.wasListed = true
+		if client := x.observed.Client(); !client.IsWeir() && s.Faults.Clients.Connected(client) {
+			x.listed = new(client)
+		}
+	}
 	return &who.hooks.observed
 }
 
@@ -97,6 +106,9 @@ func (s *Server) onDisconnected(who *Session) {
 	x := &who.hooks
 	if x.subscriber != nil {
 		x.subscriber.IsClosed.Store(true)
+	}
+	if x.listed != nil {
+		s.Faults.Clients.Disconnected(*x.listed)
 	}
 	if x.tracked != nil {
 		s.Stale.Closed(x.tracked)

@@ -1,9 +1,12 @@
 package api
 
 import (
+	"slices"
+
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/broker/fault"
+	"weir/internal/findings"
 	"weir/security/acl"
 )
 
@@ -15,6 +18,20 @@ func (s *Server) onGroupLookup(c *Call, groups []string) {
 				s.Observer.LookedUpGroup(conn, id)
 			}
 		}
+	}
+	if s.Faults != nil && len(groups) == 1 && len(groups[0]) <= findings.MaxName {
+		s.Faults.Subscriptions.NoteCoordinatorLookup(c.Session.subscriber(), groups[0])
+	}
+}
+
+// onTopicLookup tells the control API, if there is one, which topics a Metadata request has asked for in vain.
+func (h hooks) onTopicLookup(w *metadataWork, q *kmsg.MetadataRequest) {
+	if h.s.Faults != nil && h.observed != nil && 0 < len(w.names) && len(w.names) <= fault.MaxLookupTopics {
+		lookup := fault.Lookup{Client: h.observed.Client(), Creates: q.AllowAutoTopicCreation, Topics: w.names}
+		h.s.Faults.Subscriptions.NoteLookup(w.who.subscriber(), lookup, func(topic string) bool {
+			// A topic that is about to be created is in the response.
+			return w.img.Topic(topic) != nil || slices.Contains(w.create, topic) || topicNameProblem(topic) != ""
+		}, h.s.Now())
 	}
 }
 
@@ -71,6 +88,9 @@ func (s *Server) noteSubscription(c *Call, group, member string, joins bool) {
 			var subscription kmsg.ConsumerMemberMetadata
 			_ = subscription.ReadFrom(q.Protocols[0].Metadata) // the topics are readable even with a wrong version
 			r.Topics = subscription.Topics
+			if conn := s.observedConn(c); conn != nil {
+				r.Client, r.At = conn.Client(), c.Received
+			}
 		}
 	case *kmsg.LeaveGroupRequest:
 		r.Leaves = true

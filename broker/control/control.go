@@ -73,6 +73,7 @@ func (c *Control) Forget() {
 	c.resets.Add(1)
 	c.faults.Reset()
 	c.faults.Subscriptions.Reset()
+	c.faults.Clients.Reset()
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	clear(c.created)

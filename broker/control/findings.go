@@ -58,6 +58,11 @@ func (c *Control) report(ctx context.Context) (_ findings.Report, gaps []string,
 		}
 		return nil
 	})
+	if v, err := newView(ctx, c); err == nil {
+		for _, u := range v.unnoticed("") {
+			all = append(all, findings.Unnoticed(u.Group, u.Topic, u.Client, v.server.Now()))
+		}
+	}
 	return findings.NewReport(all, func() (names []string) {
 		for t := range img.Topics() {
 			names = append(names, t.Name)

@@ -3,6 +3,8 @@ package control
 import (
 	"slices"
 	"strings"
+
+	"weir/broker/fault"
 )
 
 // scope selects the topics of a group.
@@ -14,7 +16,7 @@ type scope struct {
 // topicsOf returns the sorted topics in a scope, and sets g.remembered. Unless the scope names them,
 // they are the topics of:
 //
-//   - the members, including new matches of a KIP-848 pattern;
+//   - the members, including new matches of a KIP-848 pattern, and new topics that they have not noticed;
 //   - consumers that an eviction, rebalance, rewind, reset or timeout has removed, until they rejoin, leave
 //     or disconnect;
 //   - with withGone, consumers that have left or disconnected, until a reset or until a new consumer joins;
@@ -38,6 +40,9 @@ func (v view) topicsOf(g *Group, in scope) []string {
 			topics = append(topics, tp.topic)
 		}
 	}
+	for _, u := range v.unnoticed(g.Name) {
+		topics = append(topics, u.Topic)
+	}
 	for _, pattern := range wanted.Patterns {
 		for t := range v.Topics() {
 			if !strings.HasPrefix(t.Name, "__") && pattern.MatchString(t.Name) {
@@ -49,6 +54,13 @@ func (v view) topicsOf(g *Group, in scope) []string {
 		return v.Topic(topic) == nil || slices.Contains(topics, topic)
 	})
 	return sortedSet(append(topics, g.remembered...))
+}
+
+// unnoticed returns the existing topics that members of a group, or of all groups, have yet to join with.
+func (v view) unnoticed(group string) []fault.Unnoticed {
+	return slices.DeleteFunc(v.control.faults.Subscriptions.Unnoticed(group, v.server.Now()), func(u fault.Unnoticed) bool {
+		return v.Topic(u.Topic) == nil
+	})
 }
 
 func sortedSet(names []string) []string { return slices.Compact(slices.Sorted(slices.Values(names))) }

@@ -165,6 +165,7 @@ func (c *Control) operations() []httpOperation {
 		}},
 		{"groups/rewind", &rewind, func(ctx context.Context) (any, error) { return nil, c.Rewind(ctx, rewind) }},
 		{"findings/list", &none, func(ctx context.Context) (any, error) { return c.Findings(ctx) }},
+		{"summary/get", &none, func(ctx context.Context) (any, error) { return c.Summary(ctx) }},
 		{"faults/add", &spec, func(context.Context) (any, error) { return spec.run(c) }},
 		{"faults/get", &hits, func(ctx context.Context) (any, error) { return c.WaitFault(ctx, hits.ID, int(hits.Hits)) }},
 		{"faults/remove", &id, func(context.Context) (any, error) { return c.RemoveFault(id.ID) }},

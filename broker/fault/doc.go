@@ -3,5 +3,6 @@
 //
 // Start with Spec in spec.go, and Set in set.go. split.go finds the selected parts of a request, and
 // errors.go has the errors that each request type can return. observer.go shows a test which
-// partitions are being fetched, and subscriptions.go which topics a group wants.
+// partitions are being fetched, subscriptions.go and lookups.go which topics a group wants, and
+// clients.go who has connected.
 package fault

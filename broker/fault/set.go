@@ -20,6 +20,7 @@ const (
 // Set has the faults of all brokers in a process. It is safe for concurrent use.
 type Set struct {
 	Subscriptions Subscriptions
+	Clients       Clients
 
 	state atomic.Pointer[State]
 

@@ -7,6 +7,9 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"time"
+
+	"weir/internal/findings"
 )
 
 // maxSubscribers limits the consumers that Subscriptions remembers. Beyond it, those that are gone are
@@ -23,10 +26,15 @@ type Subscriptions struct {
 	mu     sync.Mutex
 	groups map[string]map[subscriberID]*subscriber
 	size   int
+	// lookups has the latest Metadata requests that named a missing topic, oldest first.
+	lookups []*lookup
 }
 
 // Connection is a connection of a consumer.
-type Connection struct{ IsClosed atomic.Bool }
+type Connection struct {
+	IsClosed atomic.Bool
+	group    string // of its last FindCoordinator; guarded by Subscriptions.mu
+}
 
 // subscriberID has a member id, or the connection of a consumer that assigns partitions manually.
 type subscriberID struct {
@@ -37,6 +45,7 @@ type subscriberID struct {
 type subscriber struct {
 	topics           []string // sorted
 	pattern          string
+	lookups          []*lookup // as of its last join
 	joinedOn, seenOn *Connection
 	hasLeft          bool
 	isRecent         bool // seen since the last reset, and not replaced
@@ -58,6 +67,9 @@ type MemberRequest struct {
 	Topics        []string // nil if unchanged
 	Pattern       *string  // nil if unchanged
 	Joins, Leaves bool
+	// Client and At are set only for a JoinGroup.
+	Client findings.Client
+	At     time.Time
 }
 
 // NoteMember records a join, heartbeat or departure.
@@ -82,6 +94,9 @@ func (s *Subscriptions) NoteMember(c *Connection, r MemberRequest) {
 	if r.Topics != nil {
 		m.topics = nil
 		m.addTopics(r.Topics)
+	}
+	if !r.At.IsZero() {
+		m.lookups = s.lookupsOf(r, m.topics)
 	}
 	if r.Pattern != nil {
 		m.pattern = strings.Clone(*r.Pattern)

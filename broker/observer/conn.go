@@ -79,7 +79,8 @@ func (c *Conn) Recognize(q *kmsg.JoinGroupRequest, usedVersion0 bool) {
 	}
 }
 
-func (c *Conn) client() findings.Client { return c.who.Load().Client }
+// Client returns the client of an identified connection.
+func (c *Conn) Client() findings.Client { return c.who.Load().Client }
 
 // isOpen also notices a close while a JoinGroup waits, when the server does not read.
 func (c *Conn) isOpen() bool {
@@ -103,12 +104,12 @@ func (o *Observer) Closed(c *Conn) {
 	if 0 < c.plainRecords && c.plainRecords < findings.FewRecords && o.cfg.Image().Topic(c.plainTopic) != nil {
 		// Each broker counts for itself, because nothing relates a producer's connections.
 		o.rules.NoteProducerUse(o.cfg.Now(), findings.ProducerUse{
-			ID: -int64(c.who.Load().serial), Client: c.client(), Topic: c.plainTopic, Records: c.plainRecords, IsClosed: true,
+			ID: -int64(c.who.Load().serial), Client: c.Client(), Topic: c.plainTopic, Records: c.plainRecords, IsClosed: true,
 		})
 		o.wake()
 	}
 	if c.hasProducer && c.records < findings.FewRecords {
-		o.addUse(findings.ProducerUse{ID: c.producer, Client: c.client(), IsClosed: true})
+		o.addUse(findings.ProducerUse{ID: c.producer, Client: c.Client(), IsClosed: true})
 		o.wake()
 	}
 }

@@ -107,7 +107,7 @@ func (o *Observer) OutOfRange(c *Conn, id partition.ID, offset int64) {
 	}
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	who := findings.NewReader(c.client(), findings.Partition{Topic: t.Name, Index: id.Partition})
+	who := findings.NewReader(c.Client(), findings.Partition{Topic: t.Name, Index: id.Partition})
 	o.rules.NoteLoss(o.cfg.Now(), who, offset, expired)
 }
 
@@ -132,6 +132,6 @@ func (o *Observer) Delivered(c *Conn, id partition.ID, topic string, offset, end
 	if !c.isClosed {
 		o.consumers[c] = struct{}{}
 	}
-	who := findings.NewReader(c.client(), findings.Partition{Topic: topic, Index: id.Partition})
+	who := findings.NewReader(c.Client(), findings.Partition{Topic: topic, Index: id.Partition})
 	o.rules.NoteDelivery(o.cfg.Now(), who, offset, ok)
 }

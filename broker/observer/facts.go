@@ -45,7 +45,7 @@ func (o *Observer) addHolds(img *controller.Image, questions []findings.Question
 	waits := map[[3]string]bool{}
 	for c := range o.committedReaders {
 		for key := range c.committed {
-			waits[[3]string{c.client().ID, c.client().Host, nameOf(img, key)}] = true
+			waits[[3]string{c.Client().ID, c.Client().Host, nameOf(img, key)}] = true
 		}
 	}
 	for i, q := range questions {
@@ -64,7 +64,7 @@ func (o *Observer) addDeliveries(img *controller.Image, questions []findings.Que
 	for _, c := range conns {
 		c.mu.Lock()
 		for id, d := range c.delivered {
-			who := findings.NewReader(c.client(), findings.Partition{Topic: nameOf(img, topicKey{id: id.Topic}), Index: id.Partition})
+			who := findings.NewReader(c.Client(), findings.Partition{Topic: nameOf(img, topicKey{id: id.Topic}), Index: id.Partition})
 			ends[who] = max(ends[who], d.end)
 		}
 		c.mu.Unlock()

@@ -81,7 +81,7 @@ func (o *Observer) Departed(group string, d grouphistory.Departure) {
 	c := m.conn
 	delete(o.members, key)
 	delete(c.members, key)
-	t := findings.Timeout{Group: strings.Clone(group), GroupType: d.GroupType, Member: d.Member.ID, Client: c.client()}
+	t := findings.Timeout{Group: strings.Clone(group), GroupType: d.GroupType, Member: d.Member.ID, Client: c.Client()}
 	switch d.Cause {
 	case grouphistory.SessionTimeout, grouphistory.RebalanceTimeout:
 		if t.IsSession = d.Cause == grouphistory.SessionTimeout; c.isOpen() && !o.wasPaused() {
@@ -107,7 +107,7 @@ func (o *Observer) addConnections(groups []findings.Group) {
 	for _, g := range groups {
 		for i := range g.Members {
 			if m, ok := o.members[keyOfMember(g.ID, g.Members[i].ID)]; ok {
-				g.Members[i].Client, g.Members[i].IsConnected = m.conn.client(), true
+				g.Members[i].Client, g.Members[i].IsConnected = m.conn.Client(), true
 			}
 		}
 	}

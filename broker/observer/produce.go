@@ -66,7 +66,7 @@ func (o *Observer) Produced(c *Conn, t *controller.Topic, index int32, offset in
 func (o *Observer) ProducedExpired(c *Conn, topic string, newestMs int64) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	o.rules.NoteExpired(o.cfg.Now(), topic, c.client(), time.UnixMilli(newestMs))
+	o.rules.NoteExpired(o.cfg.Now(), topic, c.Client(), time.UnixMilli(newestMs))
 	o.wake()
 }
 
@@ -87,11 +87,11 @@ func (o *Observer) countRecords(c *Conn, topic string, b record.Batch, txnID *st
 	c.records += int(b.Count())
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	if isNew && txnID != nil && !o.rules.KnowsProducer(id, c.client()) {
-		o.rules.NoteProducer(id, findings.Producer{TransactionalID: strings.Clone(*txnID), Client: c.client()})
+	if isNew && txnID != nil && !o.rules.KnowsProducer(id, c.Client()) {
+		o.rules.NoteProducer(id, findings.Producer{TransactionalID: strings.Clone(*txnID), Client: c.Client()})
 	}
 	o.addUse(findings.ProducerUse{
-		ID: id, Client: c.client(), Topic: topic, Records: int(b.Count()), AtLeast: int(b.LastSequence()) + 1,
+		ID: id, Client: c.Client(), Topic: topic, Records: int(b.Count()), AtLeast: int(b.LastSequence()) + 1,
 	})
 	o.wake()
 }

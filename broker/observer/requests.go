@@ -25,7 +25,7 @@ func (o *Observer) Rejected(c *Conn, x findings.Rejection, reason string) {
 
 // Dropped records a commit from before a reset. It sets x.Client.
 func (o *Observer) Dropped(c *Conn, x findings.Drop, reason string) {
-	x.Client = c.client()
+	x.Client = c.Client()
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.rules.NoteDrop(o.cfg.Now(), x, reason)
@@ -33,7 +33,7 @@ func (o *Observer) Dropped(c *Conn, x findings.Drop, reason string) {
 
 // LookedUpGroup records that a client has asked for the coordinator of a group.
 func (o *Observer) LookedUpGroup(c *Conn, group string) {
-	if who := c.client(); !who.IsWeir() {
+	if who := c.Client(); !who.IsWeir() {
 		o.mu.Lock()
 		defer o.mu.Unlock()
 		o.rules.NoteGroupLookup(o.cfg.Now(), group, who)

@@ -123,8 +123,8 @@ func (o *Observer) waitingConsumers(img *controller.Image, open []findings.Trans
 	waiting := map[string]findings.Client{}
 	for c := range o.committedReaders {
 		for key := range c.committed {
-			if name := nameOf(img, key); waiting[name].ID <= c.client().ID { // the same one in each round
-				waiting[name] = c.client()
+			if name := nameOf(img, key); waiting[name].ID <= c.Client().ID { // the same one in each round
+				waiting[name] = c.Client()
 			}
 		}
 	}

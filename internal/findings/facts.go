@@ -13,6 +13,7 @@ import (
 const (
 	DisconnectedMember   Name = "disconnected-member"
 	MissingTopic         Name = "missing-topic"
+	UnnoticedTopic       Name = "unnoticed-topic"
 	UnassignedPartitions Name = "unassigned-partitions"
 	RepeatedDelivery     Name = "repeated-delivery"
 	UncommittedDelivery  Name = "uncommitted-delivery"
@@ -164,6 +165,16 @@ func missingTopic(group, topic string, c Client, does string) Finding {
 		Name: MissingTopic, Group: group, Topic: topic, Instance: clientInstance("by", c),
 		Evidence: fmt.Sprintf("The topic does not exist, and %s %s.", c, does),
 		Fix:      "Create the topic, or correct its name.",
+	}
+}
+
+// Unnoticed returns the fact about a member that has joined without a topic, which exists now.
+func Unnoticed(group, topic string, c Client, now time.Time) Finding {
+	return Finding{
+		Name: UnnoticedTopic, Severity: Fact, Group: group, Topic: topic, FirstSeen: now, LastSeen: now,
+		Evidence: fmt.Sprintf("The topic did not exist when %s asked for it, so that client has joined without it.", c),
+		Fix: fmt.Sprintf("Create the topic before the consumer starts, or lower its %s. If only another group "+
+			"subscribes to it, give each group its own client id.", refreshSetting.to(c)),
 	}
 }
 

@@ -1,0 +1,70 @@
+package brokertest_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"weir/broker/brokertest"
+	"weir/internal/testwait"
+)
+
+func wantSummary(t *testing.T, kafka *brokertest.Controller, parts ...string) string {
+	t.Helper()
+	summary, err := kafka.API.Summary(t.Context())
+	mustSucceed(t, err)
+	for _, part := range parts {
+		if !strings.Contains(summary.Text, part) {
+			t.Errorf("%q is not in the summary:\n%s", part, summary.Text)
+		}
+	}
+	return summary.Text
+}
+
+func TestSummary(t *testing.T) {
+	b := brokertest.Start(t)
+	kafka := brokertest.Control(t, b)
+	kafka.Produce("orders", order("tea"), order("milk"), order("two\nlines\x1b[2J"))
+	wantSummary(t, kafka, "Clients: none", b.Addr(), "Groups: none\n", "Findings: none\n")
+
+	kafka.CreateTopic(brokertest.Topic{Name: "shipments"})
+	consumer := newConsumer(t, b.Addr(), kgo.ClientID("shop"), kgo.ConsumeTopics("orders", "shipment"))
+	mustSucceed(t, consumer.CommitRecords(t.Context(), receive(t, consumer, "tea")))
+	wantSummary(t, kafka, "Clients: shop (kgo)\n", "billing: Stable, members: 1, lag in orders: 2\n", `Did you mean "shipments"?`, `
+  orders
+    partition 0, offset 1: key null, value milk
+    partition 0, offset 2: key null, value "two\nlines\x1b[2J"
+  shipments: empty
+`)
+
+	brokertest.Reset(t, b)
+	wantSummary(t, kafka, "Clients: shop (kgo)\n")
+	consumer.Close()
+	wantSummary(t, kafka, "Clients: shop (kgo)\n")
+	testwait.Condition(t, "a reset forgets the closed client", func() bool {
+		brokertest.Reset(t, b)
+		return strings.Contains(wantSummary(t, kafka), "Clients: none")
+	})
+
+	kafka.Stop(brokertest.AllBrokers)
+	wantSummary(t, kafka, "is stopped", "Groups:\n  incomplete: all brokers are stopped")
+}
+
+func TestSummaryFitsOnAScreen(t *testing.T) {
+	b := brokertest.Start(t)
+	kafka := brokertest.Control(t, b)
+	for i := range 12 {
+		name := fmt.Sprint("t", i)
+		r := order(strings.Repeat("é", 5000))
+		r.Timestamp = new(int64(1_700_000_000_000 + i))
+		kafka.Produce(name, r, r, r)
+		c := newClient(t, b.Addr(), kgo.ClientID(name), kgo.ConsumerGroup(name), kgo.ConsumeTopics(name, "missing"), kgo.DisableAutoCommit())
+		receive(t, c, string(r.Value))
+	}
+	text := wantSummary(t, kafka, "records:\n  t11\n", "é… (10000 bytes)\n  and 6 more\n", ", and 6 more\n", "  and 7 more\n")
+	if lines := strings.Count(text, "\n"); lines > 40 || len(text) > 8000 {
+		t.Errorf("%d lines:\n%s", lines, text)
+	}
+}
