@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"weir/broker/internal/lineage"
 	"weir/config"
 	"weir/controller"
 	"weir/internal/direntry"
@@ -107,6 +108,14 @@ func (a Aside) hasData(top, kept string) (bool, error) {
 	entries, err := a.FS.ReadDir(kept)
 	return len(readStamps(a.FS, []string{kept})) > 0 ||
 		slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return direntry.IsLog(e.Name()) }), err
+}
+
+// IsClaimedByOther reports whether a directory's meta.properties names another cluster than the one with an id.
+func (a Aside) IsClaimedByOther(id string) bool {
+	return id != "" && slices.ContainsFunc(a.dirs(), func(dir string) bool {
+		o, ok, _ := readOwner(a.FS, dir) // any error: opening the directory reports it
+		return ok && !lineage.IsSameCluster(o.ClusterID, id)
+	})
 }
 
 // Exchange sets aside the files of the cluster with the key from, and returns their path in metadata.log.dir. If the

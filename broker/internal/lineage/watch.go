@@ -28,6 +28,7 @@ type Config struct {
 	Calls     *rpc.Calls
 	State     State      // until Attach
 	HasLogs   bool       // an Empty node has lost only its metadata, and must not bootstrap a cluster
+	LogsOf    string     // the id of their cluster, if it is known
 	Departure *Departure // with which the previous run has ended, or nil
 
 	Dirs          []string // the ids of the node's directories

@@ -1,6 +1,7 @@
 package lineage
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -96,9 +97,9 @@ func (w *Watch) continues() bool {
 	return img.LostDataPolicy(w.cfg.Settings) == controller.ContinueWithoutData
 }
 
-// fits reports whether this node's configs allow it to be in a cluster.
+// fits reports whether this node's configs and logs allow it to be in a cluster.
 func (w *Watch) fits(c Cluster) bool {
-	id, own := w.cfg.Settings.ClusterID(), w.Cluster()
+	id, own := cmp.Or(w.cfg.LogsOf, w.cfg.Settings.ClusterID()), w.Cluster()
 	return id == "" || IsSameCluster(id, c.ID) || own != nil && own.ID == c.ID
 }
 

@@ -18,7 +18,8 @@ func (st *storage) aside() datadir.Aside { return datadir.Aside{FS: st.cfg.FS, S
 // setDataAside carries out the departure of the previous run, or one that was interrupted.
 func (st *storage) setDataAside() error {
 	err := st.aside().Finish()
-	if d := st.cfg.Departure; d != nil && d.IsEmpty {
+	// A node claims its directories before it has any metadata.
+	if d := st.cfg.Departure; d != nil && d.IsEmpty && !st.aside().IsClaimedByOther(d.To.ID) {
 		st.log.Info("this empty node starts over", "reason", d.Evidence)
 	} else if d != nil && err == nil {
 		var path string
@@ -76,6 +77,9 @@ func (cl *cluster) openLineage() {
 	}
 	c := lineage.Config{Settings: cl.cfg.Settings, Calls: cl.calls, State: state, HasLogs: cl.storage.dirs.LostDisk(),
 		Departure: cl.cfg.Departure, AreExpendable: true, Seeds: cl.configuredSeeds, End: cl.endRun, Now: cl.cfg.Now, Log: cl.log}
+	if c.HasLogs {
+		c.LogsOf = cl.storage.dirs.ClusterID()
+	}
 	for _, d := range cl.storage.view().Present {
 		c.Dirs = append(c.Dirs, d.ID)
 		c.AreExpendable = c.AreExpendable && (d.Expendable || controller.ExplicitPolicy(c.Settings) == controller.ContinueWithoutData)

@@ -5,6 +5,8 @@ package virtual
 import (
 	"context"
 	"math/rand/v2"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -381,5 +383,27 @@ func TestReplacedClusterKeepsItsObjects(t *testing.T) {
 		c.Sleep(15 * time.Second)
 		c.AwaitInSync()
 		first.expectValues(0)
+	})
+}
+
+// An empty broker has claimed its directory for a second cluster, which has yielded before it sent any metadata.
+func TestClaimOfAnAbandonedCluster(t *testing.T) {
+	Run(t, inImage(oneController), func(c *Cluster) {
+		c.useEveryPartition("before")
+		c.Stop(FirstController, 1)
+		c.Wipe(FirstController)
+		c.Wipe(1)
+		dir := c.logDirs(1)[0]
+		c.Must(os.MkdirAll(dir, 0o755))
+		c.Must(os.WriteFile(filepath.Join(dir, "meta.properties"),
+			[]byte("version=1\n"+fixedClusterID+"\nnode.id=1\ndirectory.id=tAfHjhx8SCyQQTyqAXoEog\n"), 0o644))
+		c.Cut(1, FirstController) // so that the summons arrives first
+		c.Start(1, FirstController)
+		c.Sleep(15 * time.Second)
+		c.Heal()
+		c.AwaitInSync()
+		c.Stop(1)
+		c.Start(1)
+		c.AwaitInSync()
 	})
 }
