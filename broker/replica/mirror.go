@@ -5,6 +5,7 @@ import (
 
 	"weir/broker/metrics"
 	"weir/broker/partition"
+	"weir/controller"
 	"weir/protocol"
 	"weir/protocol/record"
 )
@@ -71,6 +72,10 @@ func (m *Manager) changeMirrored(
 // holds r.mu.
 func (r *replica) endMirroredTxns(e *partition.Effects) {
 	e.EndMirrored = false
+	// A recovery raises the leader epoch as far as following does. Its settler ends the transactions that need it.
+	if r.m.image.Load().Recovered(controller.PartitionID(r.id)).Unsettled {
+		return
+	}
 	if err := r.p.EndMirroredTxns(r.m.nowMs(), e); err != nil {
 		r.logError("open transactions of the source cluster could not be aborted", err)
 	}

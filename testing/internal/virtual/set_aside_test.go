@@ -4,6 +4,7 @@ package virtual
 
 import (
 	"context"
+	"errors"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
@@ -405,5 +406,30 @@ func TestClaimOfAnAbandonedCluster(t *testing.T) {
 		c.Stop(1)
 		c.Start(1)
 		c.AwaitInSync()
+	})
+}
+
+// From the second recovery on, leader epochs are as high as those of a topic that has followed another cluster.
+func TestOpenTransactionSurvivesRecoveries(t *testing.T) {
+	Run(t, inImage(oneController, "transaction.state.log.min.isr=1", "transaction.state.log.replication.factor=2"), func(c *Cluster) {
+		c.CreateTopic("t", []int32{1, 2})
+		producer := c.Client(kgo.TransactionalID("open"), kgo.TransactionTimeout(10*time.Minute))
+		c.Must(producer.BeginTransaction())
+		c.Must(producer.ProduceSync(c.Context(), &kgo.Record{Topic: "t"}).FirstErr())
+		for range 3 {
+			c.Stop(FirstController)
+			c.Wipe(FirstController)
+			c.Start(FirstController)
+			c.Sleep(15 * time.Second)
+			c.AwaitInSync()
+		}
+		c.Must(producer.EndTransaction(c.Context(), kgo.TryCommit))
+		consumer := c.Client(kgo.ConsumeTopics("t"), kgo.FetchIsolationLevel(kgo.ReadCommitted()))
+		c.Await(WritesWithin, "the committed record is readable", func(ctx context.Context) error {
+			if consumer.PollFetches(ctx).NumRecords() == 0 {
+				return errors.New("there is no record")
+			}
+			return nil
+		})
 	})
 }
