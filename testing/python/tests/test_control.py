@@ -4,10 +4,13 @@ import math
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing, contextmanager
+from datetime import datetime, timezone
+from decimal import Decimal
 from pathlib import Path
 from queue import Queue
 from threading import Event
 from typing import Any
+from uuid import UUID
 
 import pytest
 from confluent_kafka import Consumer, KafkaException, Producer
@@ -57,6 +60,33 @@ def test_readable_records(kafka_broker: Weir) -> None:
     found = kafka_broker.records("orders", 3, readable=True)
     decoded = [(record.readable_key, record.readable_value) for record in found]
     assert decoded == [("anna", {"order_id": 7}), ("anna", None), (None, None)]
+
+
+def test_decimals_uuids_and_times(kafka_broker: Weir) -> None:
+    at = datetime(2025, 1, 31, 12, 30, tzinfo=timezone.utc)
+    key = UUID(int=7)
+    order = {"id": key, "total": Decimal("12.50"), "at": at}
+    kafka_broker.produce("plain", order, key, timestamp=at)
+    kafka_broker.produce("plain", "not JSON")
+    plain, text = kafka_broker.records("plain", readable=True)
+    assert (plain.key, plain.timestamp) == (str(key).encode(), 1738326600000)
+    assert plain.readable_value == {"id": str(key), "total": "12.50", "at": at.isoformat()}
+    assert text.readable_value is None
+    with pytest.raises(TypeError, match="cannot write a set as JSON"):
+        kafka_broker.produce("plain", {"items": {1}})
+
+    types = {
+        "id": {"type": "string", "logicalType": "uuid"},
+        "total": {"type": "bytes", "logicalType": "decimal", "precision": 9, "scale": 2},
+        "at": {"type": "long", "logicalType": "timestamp-millis"},
+    }
+    fields = [{"name": name, "type": kind} for name, kind in types.items()]
+    schema = json.dumps({"type": "record", "name": "Order", "fields": fields})
+    url = f"{kafka_broker.schema_registry_url}/subjects/orders-value/versions"
+    request("POST", url, {"schema": schema})
+    kafka_broker.produce("orders", order, key, readable=True)
+    [avro] = kafka_broker.records("orders", readable=True)
+    assert avro.readable_value == {"id": str(key), "total": 12.5, "at": "2025-01-31T12:30:00Z"}
 
 
 def test_records_have_headers_and_timestamps(kafka_broker: Weir) -> None:

@@ -2,11 +2,14 @@ from __future__ import annotations
 
 import json
 import os
+import ssl
 import sys
 import uuid
 import warnings
 from collections.abc import Iterable, Mapping, Sequence
+from contextlib import suppress
 from dataclasses import dataclass
+from datetime import datetime
 from types import TracebackType
 from typing import Any
 
@@ -134,6 +137,20 @@ class Weir:
         secured = (self.addresses.get("client_config") or {}).get("librdkafka", {})
         return {"bootstrap.servers": self.bootstrap_servers, **secured}
 
+    @property
+    def client_kwargs(self) -> dict[str, Any]:
+        """A new dict with the keyword arguments that kafka-python and aiokafka need to connect."""
+        names = {
+            "protocol": "security_protocol",
+            "mechanism": "sasl_mechanism",
+            "username": "sasl_plain_username",
+            "password": "sasl_plain_password",
+        }
+        kwargs: dict[str, Any] = {names[k]: v for k, v in self.security.items() if k in names}
+        if self.security.get("protocol", "").endswith("SSL"):
+            kwargs["ssl_context"] = ssl.create_default_context(cafile=self.security.get("ca_file"))
+        return {"bootstrap_servers": self.bootstrap_servers.split(","), **kwargs}
+
     def create_topic(
         self,
         name: str | None = None,
@@ -169,20 +186,22 @@ class Weir:
         *,
         headers: Mapping[str, object] | Iterable[tuple[str, object]] | None = None,
         partition: int | None = None,
-        timestamp: int | None = None,
+        timestamp: int | datetime | None = None,
         partitioner: str | None = None,
         readable: bool = False,
     ) -> Written:
         """Write a record, and return its partition and offset.
 
         Bytes are written as they are, a ``str`` as UTF-8, ``None`` as no value, and other objects
-        as JSON.
+        as JSON. A ``Decimal``, a ``UUID``, a date or a time counts as its text, also inside JSON.
 
-        :param timestamp: milliseconds since 1970
+        :param timestamp: a ``datetime``, or milliseconds since 1970
         :param partitioner: ``"murmur2"`` as in Java (the default), or ``"crc32"`` as in librdkafka
         :param readable: encode the value with the topic's schema, and the key if it has one
         """
         check_flags(readable=readable)
+        if isinstance(timestamp, datetime):
+            timestamp = round(timestamp.timestamp() * 1000)
         pairs = headers.items() if isinstance(headers, Mapping) else headers or ()
         form = "readable" if readable else None
         if not self._api:
@@ -236,7 +255,7 @@ class Weir:
         query["form"] = form
         if not count:
             found = self._api.call("records/read", missing_ok=missing_ok, **query)["records"]
-            return [parse_record(record) for record in found]
+            return self._parse(topic, found, readable=readable)
         try:
             found = self._api.call("records/read", timeout, count=count, **query)["records"]
         except TimedOutError as error:
@@ -246,7 +265,7 @@ class Weir:
                 raise WeirError(
                     f"topic {topic} has {len(found)} records instead of {count}: {error}"
                 ) from None
-        return [parse_record(record) for record in found]
+        return self._parse(topic, found, readable=readable)
 
     async def records_async(
         self,
@@ -427,6 +446,14 @@ class Weir:
         if error is not None:
             remove_all(added_through(self._api), has_failed=True)
         self.stop()
+
+    def _parse(self, topic: str, found: list[Any], *, readable: bool) -> list[Record]:
+        plain_json = readable
+        if readable and self.schema_registry_url:
+            with suppress(WeirError):  # the subject does not exist
+                request("GET", f"{self.schema_registry_url}/subjects/{topic}-value/versions")
+                plain_json = False
+        return [parse_record(record, plain_json=plain_json) for record in found]
 
     def _start_stopped(self) -> None:
         while self._stopped:

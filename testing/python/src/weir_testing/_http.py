@@ -8,8 +8,11 @@ from __future__ import annotations
 
 import http.client
 import json
+from datetime import date, time
+from decimal import Decimal
 from typing import Any
 from urllib.parse import urlsplit
+from uuid import UUID
 
 from weir_testing._awaitable import hint, interruptible
 from weir_testing._errors import WeirError
@@ -19,6 +22,19 @@ TIMEOUT = 60
 
 class TimedOutError(WeirError):
     """The broker has given up waiting."""
+
+
+#: The types that JSON lacks, and whose text the broker accepts for a schema's logical types.
+AS_TEXT = (Decimal, UUID, date, time)
+
+
+def to_text(value: object) -> str:
+    """Convert a value of ``AS_TEXT``. A decimal is not a JSON number, which readers would round."""
+    if not isinstance(value, AS_TEXT):
+        raise TypeError(f"cannot write a {type(value).__name__} as JSON: convert it, or pass bytes")
+    if isinstance(value, (date, time)):
+        return value.isoformat()
+    return f"{value:f}" if isinstance(value, Decimal) else str(value)
 
 
 def request(
@@ -36,7 +52,7 @@ def request(
     headers = {"Accept": accept}
     text = None
     if body is not None:
-        text = json.dumps(body)
+        text = json.dumps(body, default=to_text)
         headers["Content-Type"] = content_type
     try:
         connection.request(method, url.partition(host)[2], text, headers)

@@ -5,10 +5,12 @@ from __future__ import annotations
 import base64
 import json
 from collections.abc import Mapping
+from contextlib import suppress
 from dataclasses import dataclass
 from typing import Any, NamedTuple
 
 from weir_testing._control import needs_control
+from weir_testing._http import AS_TEXT, to_text
 
 
 @dataclass(frozen=True)
@@ -41,7 +43,10 @@ class Record:
 
     @property
     def readable_value(self) -> Any:
-        """The decoded value if it has a schema and was read with ``readable``, or else ``None``."""
+        """The decoded value if it was read with ``readable``, or else ``None``.
+
+        Plain JSON is decoded only in a topic without a schema: a deserializer would reject it.
+        """
         return self._detail("readable_value")
 
     def _detail(self, name: str) -> Any:
@@ -57,12 +62,15 @@ class Written(NamedTuple):
     offset: int
 
 
-def parse_record(found: Mapping[str, Any]) -> Record:
+def parse_record(found: Mapping[str, Any], *, plain_json: bool = False) -> Record:
     """Convert a record of the control API."""
     key, value = decode(found["key_base64"]), decode(found["value_base64"])
     record = Record(found["topic"], found["partition"], found["offset"], key, value)
     vars(record).update(headers=found["headers"], timestamp=found["timestamp"])
     vars(record).update(readable_key=found.get("key"), readable_value=found.get("value"))
+    if plain_json and value and record.readable_value is None:
+        with suppress(ValueError):
+            vars(record).update(readable_value=json.loads(value))
     return record
 
 
@@ -77,8 +85,10 @@ def encode(data: object) -> str | None:
     """Return the Base64 of bytes, of text as UTF-8, or of another object as JSON."""
     if data is None:
         return None
+    if isinstance(data, AS_TEXT):
+        data = to_text(data)
     if not isinstance(data, (bytes, bytearray, memoryview)):
-        data = (data if isinstance(data, str) else json.dumps(data)).encode()
+        data = (data if isinstance(data, str) else json.dumps(data, default=to_text)).encode()
     return base64.b64encode(bytes(data)).decode()
 
 
