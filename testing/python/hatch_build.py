@@ -49,6 +49,9 @@ class ProgramHook(BuildHookInterface):  # type: ignore[type-arg]
             return
         suffix = ".exe" if platform.startswith("windows/") else ""
         build_data["force_include"][program] = f"weir_testing/bin/weir{suffix}"
+        # Not in pyproject.toml: without the program, the command would hide or overwrite the weir
+        # that is in the PATH.
+        self.metadata.core.scripts["weir"] = "weir_testing._program:main"
         licenses = os.environ.get("WEIR_LICENSES", str(repository / "LICENSE"))
         build_data["force_include"][licenses] = "weir_testing/bin/LICENSES.txt"
         build_data["pure_python"] = False

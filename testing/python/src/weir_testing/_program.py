@@ -6,6 +6,8 @@ import errno
 import os
 import platform
 import shutil
+import subprocess
+import sys
 from pathlib import Path
 
 from weir_testing._errors import WeirError
@@ -30,6 +32,16 @@ def find_program(named: str | os.PathLike[str] | None) -> str:
         f"{VARIABLE} to its path. If the package included the binary, an antivirus program may "
         "have removed it"
     )
+
+
+def main() -> None:
+    """Be the command ``weir``. It never searches the PATH, where it would find itself."""
+    try:
+        if os.name == "nt":  # there, exec would return to the shell before the program has ended
+            sys.exit(subprocess.call([_bundled, *sys.argv[1:]]))
+        os.execv(_bundled, ["weir", *sys.argv[1:]])
+    except OSError as error:
+        sys.exit(f"cannot run {_bundled}: {error.strerror}; reinstall weir-testing")
 
 
 def explain(program: str, error: OSError) -> str:
