@@ -1,6 +1,8 @@
 import { afterFile, afterTest, beforeTest } from "./hooks";
+import { recordEquality } from "./records";
 
 declare const beforeEach: (hook: () => unknown) => void, afterEach: typeof beforeEach, afterAll: typeof beforeEach;
+declare const expect: { addEqualityTesters?: (testers: unknown[]) => void }; // since Jest 29.4
 
 interface State {
   currentlyRunningTest?: { errors: unknown[] } | null;
@@ -13,6 +15,7 @@ function hasFailed(): boolean {
   return Boolean(state?.currentlyRunningTest?.errors.length);
 }
 
+expect.addEqualityTesters?.([recordEquality]);
 beforeEach(beforeTest);
 afterEach(() => afterTest(hasFailed() ? "fail" : "pass"));
 afterAll(afterFile);

@@ -1,3 +1,4 @@
+import { inspect } from "node:util";
 import { needsControl } from "./control";
 
 /** A record of a topic. */
@@ -9,7 +10,7 @@ export interface Record {
   value: Buffer | null;
 }
 
-/** A record that was read. Its own properties are not enumerable, so comparisons ignore them. */
+/** A record that was read. Its own properties are not enumerable, so a comparison need not list them. */
 export interface FullRecord extends Record {
   /** The names and values, in order. A name can occur more than once. */
   readonly headers: [string, Buffer | null][];
@@ -77,7 +78,27 @@ export function fromControl(found: Encoded): FullRecord {
     timestamp: { value: timestamp, writable: true },
     readableKey: { value: found.key, writable: true },
     readableValue: { value: found.value, writable: true },
+    [inspect.custom]: { value: () => reveal(record, (name) => Reflect.get(record, name) !== undefined) },
   }) as FullRecord;
+}
+
+const details = ["headers", "timestamp", "readableKey", "readableValue"];
+
+/** Returns a copy of a record in which the selected details are enumerable. */
+function reveal(record: object, select: (name: string) => boolean): object {
+  return { ...record, ...Object.fromEntries(details.filter(select).map((name) => [name, Reflect.get(record, name)])) };
+}
+
+type Equals = (a: unknown, b: unknown, testers: never) => boolean;
+
+/** An equality tester for Vitest and Jest: it compares the details that the expected object lists. */
+export function recordEquality(this: { equals: Equals }, found: unknown, expected: unknown, testers: unknown): boolean | undefined {
+  const isEnumerable = (object: unknown, name: string) => Object.getOwnPropertyDescriptor(object ?? {}, name)?.enumerable;
+  const isListed = (name: string) => isEnumerable(expected, name) === true;
+  if (details.every((name) => isEnumerable(found, name) === false) && details.some(isListed)) {
+    return this.equals(reveal(found as object, isListed), expected, testers as never);
+  }
+  return undefined;
 }
 
 /** The REST proxy returns neither headers nor timestamps, so reading them is an error. */

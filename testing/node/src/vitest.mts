@@ -1,6 +1,9 @@
-import { afterAll, beforeEach } from "vitest";
+import { afterAll, beforeEach, expect } from "vitest";
 import { afterFile, afterTest, beforeTest } from "./hooks.js";
+import { recordEquality } from "./records.js";
 
+// Releases before 1.2 lack this method.
+(expect as Partial<typeof expect>).addEqualityTesters?.([recordEquality]);
 beforeEach(({ task, onTestFinished }) => {
   beforeTest();
   onTestFinished(() => {

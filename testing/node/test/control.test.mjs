@@ -5,6 +5,7 @@ import { mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, beforeEach, test } from "node:test";
+import { inspect } from "node:util";
 import kafkajs from "kafkajs";
 import { Weir } from "weir-testing";
 
@@ -56,6 +57,7 @@ test("records have headers and timestamps", async () => {
   assert.deepEqual(written, { partition: 1, offset: 0 });
   const [record] = await weir.records("orders", { count: 1, timeout: 0 });
   assert.deepEqual([record.headers, record.timestamp], [headers, 1234]);
+  assert.match(inspect(record), /headers: .*'none'.*timestamp: 1234/s);
   assert.deepEqual(record, { topic: "orders", partition: 1, offset: 0, key: Buffer.of(), value: Buffer.from("tea") });
   assert.equal((await weir.records("orders", { count: 1, timeout: Infinity })).length, 1);
   assert.deepEqual(await weir.records("orders", { partition: 0 }), []);
