@@ -21,7 +21,8 @@ export function findProgram(named?: string): string {
     // The package is not installed.
   }
   for (const folder of (process.env.PATH ?? "").split(delimiter)) {
-    if (folder && existsSync(join(folder, file))) {
+    // npm puts this package's own command first in the PATH.
+    if (folder && !folder.endsWith(join("node_modules", ".bin")) && existsSync(join(folder, file))) {
       return join(folder, file);
     }
   }
