@@ -20,7 +20,7 @@ BASE      ?=
 # It runs new and changed tests this often, but starts no further round after this time.
 REPEAT      ?= 20
 REPEAT_TIME ?= 2m
-MODULES   := . compat-tests bench testing/go testing/go/test
+MODULES   := . compat-tests bench testing/go testing/go/test testing/examples/go
 
 # Older versions share their cache between checkouts, and then report the files of another checkout.
 GOLANGCI  ?= $(GO) run github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.15.0

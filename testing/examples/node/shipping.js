@@ -1,0 +1,37 @@
+// Ships an order when it has been both placed and paid.
+import { Kafka } from "kafkajs";
+
+/** Starts the service, and returns a function that stops it. */
+export async function start(brokers) {
+  const kafka = new Kafka({ brokers });
+  const producer = kafka.producer();
+  const consumer = kafka.consumer({ groupId: "shipping" });
+  const pending = new Map(); // a real service keeps this in a database
+
+  async function eachMessage({ topic, message: { key, value } }) {
+    let event;
+    try {
+      event = JSON.parse(value ?? "");
+    } catch (error) {
+      await producer.send({ topic: "shipping.DLT", messages: [{ key, value, headers: { error: error.message } }] });
+      return;
+    }
+    const id = String(key);
+    const parts = { ...pending.get(id), [topic]: event };
+    pending.set(id, parts);
+    if (parts.orders && parts.payments) {
+      const shipment = { item: parts.orders.item, amount: parts.payments.amount };
+      await producer.send({ topic: "shipments", messages: [{ key, value: JSON.stringify(shipment) }] });
+      pending.delete(id);
+    }
+  }
+
+  await producer.connect();
+  await consumer.connect();
+  await consumer.subscribe({ topics: ["orders", "payments"], fromBeginning: true });
+  await consumer.run({ eachMessage });
+  return async () => {
+    await consumer.disconnect();
+    await producer.disconnect();
+  };
+}
