@@ -240,8 +240,9 @@ func TestStrayVariables(t *testing.T) {
 		"WEIR_LISTENERS=SASL_SSL://:1 KAFKA_LISTENERS=PLAINTEXT://:1": fails + "use KAFKA_LISTENERS",
 
 		"WEIR_BOOTSTRAP_SERVERS=a:1 WEIR_COMMAND_CONFIG=f WEIR_BINARY=w WEIR_ADDRESSES={} WEIR_CONTAINER=true": "",
-		"WEIR_SERVICE_HOST=h WEIR_SERVICE_PORT_KAFKA=1 WEIR_PORT=tcp://h:1 WEIR_UI_PORT_8092_TCP_PROTO=tcp":    "",
-		"WEIR_SCHEMA_REGISTRY_PORT=tcp://h:1 WEIR_SCHEMA_REGISTRY_SERVICE_HOST=h":                              "",
+		"WEIR_KEEP_FAILED=1": "",
+		"WEIR_SERVICE_HOST=h WEIR_SERVICE_PORT_KAFKA=1 WEIR_PORT=tcp://h:1 WEIR_UI_PORT_8092_TCP_PROTO=tcp": "",
+		"WEIR_SCHEMA_REGISTRY_PORT=tcp://h:1 WEIR_SCHEMA_REGISTRY_SERVICE_HOST=h":                           "",
 	} {
 		source, _ := FromEnv(strings.Fields(environ), nil)
 		_, warnings, err := Resolve(source)

@@ -20,6 +20,7 @@ const (
 var others = []string{
 	Servers, CommandConfig, "WEIR_BINARY", "WEIR_ADDRESSES", "WEIR_BIN", "WEIR_SEED", "WEIR_VERSION",
 	"WEIR_CONTAINER", "WEIR_RECOVER", "WEIR_REDPANDA_CONFIG", "WEIR_REDPANDA_SETS", "WEIR_STARTED_AS_KAFKA",
+	"WEIR_KEEP_FAILED",
 }
 
 // serviceLink matches what Kubernetes sets for each service whose name begins with weir.
