@@ -51,7 +51,7 @@ func Start(t testing.TB, opts ...Option) *broker.Broker {
 	logger.Info("started", "broker", b.Ready())
 	closeWith(t, b.Close)
 	o.network.register(t, b.Control())
-	findingsOnFailure(t, b.Control())
+	summarizeOnFailure(t, b.Control())
 	return b
 }
 
@@ -91,7 +91,7 @@ func StartCluster(t testing.TB, n int, opts ...Option) *broker.Cluster {
 	logger.Info("started", "brokers", c.Addrs())
 	closeWith(t, c.Close)
 	o.network.register(t, c.Control())
-	findingsOnFailure(t, c.Control())
+	summarizeOnFailure(t, c.Control())
 	return c
 }
 
@@ -155,7 +155,7 @@ func logOnFailure(t testing.TB) *slog.Logger {
 	lines := &tail{}
 	t.Cleanup(func() {
 		if text := lines.String(); t.Failed() && text != "" {
-			t.Logf("brokertest: log of the brokers:\n%s", text)
+			t.Logf("brokertest: log of the brokers (go test -v shows all lines):\n%s", brief(text))
 		}
 	})
 	return slog.New(slog.NewTextHandler(lines, nil))

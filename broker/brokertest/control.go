@@ -48,7 +48,7 @@ func Control(t testing.TB, brokers interface{ Control() *control.Control }) *Con
 	if brokers.Control() == nil {
 		t.Fatal("brokertest: Control needs control.enable=true")
 	}
-	findingsOnFailure(t, brokers.Control())
+	summarizeOnFailure(t, brokers.Control())
 	brokers.Control().UseCodec(controlcodec.Open)
 	return &Controller{API: brokers.Control(), t: t}
 }

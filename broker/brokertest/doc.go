@@ -8,9 +8,10 @@
 //	}
 //
 // Each broker listens on a free port of 127.0.0.1, keeps its data in a temporary directory, and is
-// closed when the test ends, so tests may run in parallel. If the test fails, the brokers' logs and
-// their findings about its clients are in its output. A test that shares a broker gets the findings
-// if it calls [Reset] or [Control].
+// closed when the test ends, so tests may run in parallel. If the test fails, its output has the
+// brokers' warnings, and a summary of their clients, topics, groups and findings. A test that shares a
+// broker gets the summary if it calls [Reset] or [Control]. With WEIR_KEEP_FAILED=1, a failed test
+// pauses until it is interrupted, and its brokers keep running.
 //
 // Settings are Kafka's and have Kafka's defaults, with two exceptions that make tests faster.
 // group.initial.rebalance.delay.ms is 0, so that a new group does not wait three seconds for more

@@ -77,3 +77,18 @@ func TestFailedTestShowsFindings(t *testing.T) {
 		}
 	}
 }
+
+func TestFailedTestShowsOneSummary(t *testing.T) {
+	output := record(func(r *recorder) {
+		b := Start(r)
+		r.Cleanup(func() { Reset(r, b) })
+		Control(r, b).Produce("orders", NewRecord{Value: []byte("tea")})
+		r.Fatalf("on purpose")
+	})
+	if strings.Count(output, "Clients: none") != 1 || !strings.Contains(output, "value tea") {
+		t.Errorf("want one summary, with the record:\n%s", output)
+	}
+	if n := strings.Count(output, "level=INFO"); n != 1 && !testing.Verbose() {
+		t.Errorf("got %d routine lines, want only that of the start:\n%s", n, output)
+	}
+}

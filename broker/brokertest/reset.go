@@ -22,8 +22,8 @@ func Reset(t testing.TB, b *broker.Broker) {
 // ResetWith is [Reset] with options, such as the removal of group members that are still connected.
 func ResetWith(t testing.TB, b *broker.Broker, options broker.ResetOptions) {
 	t.Helper()
-	showFindings(t, b.Control()) // the reset removes them
-	findingsOnFailure(t, b.Control())
+	showIfFailed := summarizeOnFailure(t, b.Control())
+	showIfFailed() // the reset removes the evidence
 	// The context of a test has ended when t.Cleanup calls Reset.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(t.Context()), startTimeout)
 	defer cancel()
