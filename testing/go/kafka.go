@@ -2,6 +2,7 @@ package weirtest
 
 import (
 	"encoding/json"
+	"sync/atomic"
 	"testing"
 	"time"
 )
@@ -12,7 +13,9 @@ type Kafka struct {
 	*Broker
 	Timeout time.Duration // of each operation; 30 seconds by default
 
-	t testing.TB
+	t        testing.TB
+	logStart int // the position in the log at which the test has begun
+	isShown  atomic.Bool
 }
 
 // Start starts a broker, and stops it when the test ends.
@@ -31,30 +34,16 @@ func Start(t testing.TB, o Options) *Kafka {
 }
 
 // Use gives a test a shared broker, without a reset. If the test fails, its output has the broker's log
-// and findings.
+// and summary.
 func (b *Broker) Use(t testing.TB) *Kafka {
 	_, position := b.log.since(0)
 	return b.use(t, position)
 }
 
 func (b *Broker) use(t testing.TB, position int) *Kafka {
-	k := &Kafka{Broker: b, Timeout: 30 * time.Second, t: t}
-	t.Cleanup(func() {
-		if text, _ := b.log.since(position); t.Failed() && text != "" {
-			t.Logf("log of the Kafka broker:\n%s", text)
-		}
-		k.showFindings()
-	})
+	k := &Kafka{Broker: b, Timeout: 30 * time.Second, t: t, logStart: position}
+	t.Cleanup(k.showFailure)
 	return k
-}
-
-// showFindings waits only briefly, and ignores errors: the broker may be stopped, frozen, or too old.
-func (k *Kafka) showFindings() {
-	var found struct{ Text string }
-	url := k.ControlURL + "/findings/list?timeout_ms=2000"
-	if k.t.Failed() && post(url, 3*time.Second, nil, &found) == nil && found.Text != "" {
-		k.t.Logf("findings of the Kafka broker:\n%s", found.Text)
-	}
 }
 
 // Fields are the fields of a request to the control API.
@@ -80,13 +69,13 @@ func (k *Kafka) ResetAllMembers() {
 	k.reset("?members=all")
 }
 
-// reset shows the findings of a failed test first, because it removes them.
+// reset shows the summary of a failed test first, because it removes the evidence.
 func (k *Kafka) reset(query string) {
 	k.t.Helper()
 	if k.ResetURL == "" {
 		k.t.Fatal("weirtest: this broker cannot be reset: it has no reset_url")
 	}
-	k.showFindings()
+	k.showFailure()
 	if err := post(k.ResetURL+query, time.Minute, nil, nil); err != nil {
 		k.t.Fatalf("weirtest: cannot reset the broker: %v", err)
 	}

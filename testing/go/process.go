@@ -55,7 +55,7 @@ func (o Options) command(log io.Writer) *exec.Cmd {
 	for _, variable := range os.Environ() {
 		name, _, _ := strings.Cut(variable, "=")
 		isConfig := strings.HasPrefix(name, "KAFKA_") || strings.HasPrefix(name, "WEIR_") || name == "CLUSTER_ID"
-		if !isConfig || o.InheritEnv || name == "WEIR_BINARY" || name == "WEIR_ADDRESSES" {
+		if !isConfig || o.InheritEnv || name == "WEIR_BINARY" || name == "WEIR_ADDRESSES" || name == "WEIR_KEEP_FAILED" {
 			cmd.Env = append(cmd.Env, variable)
 		} else {
 			_, _ = fmt.Fprintf(log, "weirtest: the broker does not get the variable %s; to pass it, set InheritEnv\n", name)

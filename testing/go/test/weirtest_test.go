@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"log"
 	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"reflect"
@@ -142,7 +143,31 @@ func TestFailureShowsFindings(t *testing.T) {
 		kafka.WaitPositions("late")
 		wantText(t, kafka.Findings(), "starts-at-end")
 		kafka.Inject(weirtest.Fault{Keys: []string{"EndTxn"}, Disconnect: true})
-	}), "never fired", "log of the Kafka broker", "findings of the Kafka broker", "starts-at-end", "nothing-committed")
+	}), "never fired", "log of the Kafka broker", "summary of the Kafka broker", "starts-at-end", "nothing-committed")
+}
+
+func TestFailureShowsOneSummary(t *testing.T) {
+	output := outputOf(t, func(failing testing.TB) {
+		kafka := weirtest.Start(failing, weirtest.Options{Settings: map[string]string{"typo": "1"}})
+		defer kafka.Reset()
+		kafka.Produce("orders", weirtest.NewRecord{Value: []byte("tea")})
+		failing.Fatalf("on purpose")
+	})
+	wantText(t, output, "value tea", "unknown config typo")
+	if strings.Count(output, "Clients: none") != 1 || strings.Count(output, "level=INFO") != 1 {
+		t.Errorf("want one summary, and no routine line but the address:\n%s", output)
+	}
+}
+
+func TestOlderBrokerShowsFindings(t *testing.T) {
+	mux := http.NewServeMux()
+	mux.HandleFunc("/findings/list", func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, `{"text": "old"}`) })
+	old := httptest.NewServer(mux)
+	defer old.Close()
+	wantText(t, outputOf(t, func(failing testing.TB) {
+		(&weirtest.Broker{ControlURL: old.URL}).Use(failing)
+		failing.Fatalf("on purpose")
+	}), "findings of the Kafka broker:\nold")
 }
 
 func TestSecureCluster(t *testing.T) {

@@ -1,0 +1,72 @@
+package weirtest
+
+import (
+	"errors"
+	"fmt"
+	"net/url"
+	"os"
+	"path"
+	"regexp"
+	"strings"
+	"time"
+)
+
+var (
+	routineLine = regexp.MustCompile(`(?m)^\S+ level=(INFO|DEBUG) .*\n?`)
+	neededLine  = regexp.MustCompile(`msg="ready: | finding=`)
+)
+
+// showFailure prints the log and the summary once, if the test has failed. Routine lines would hide the summary.
+func (k *Kafka) showFailure() {
+	if !k.t.Failed() || k.isShown.Swap(true) {
+		return
+	}
+	report, responds := k.summary()
+	log, _ := k.log.since(k.logStart)
+	log = routineLine.ReplaceAllStringFunc(log, func(line string) string {
+		if neededLine.MatchString(line) {
+			return line
+		}
+		return ""
+	})
+	if log != "" {
+		report = "log of the Kafka broker:\n" + log + report
+	}
+	if report != "" {
+		k.t.Logf("%s", report)
+	}
+	if os.Getenv("WEIR_KEEP_FAILED") == "1" && responds {
+		console, _, _ := strings.Cut(k.ControlURL, "/control/")
+		pause(fmt.Sprintf("%s has failed\n%s\nWEIR_KEEP_FAILED: the broker keeps running. Its console is at %s\n",
+			k.t.Name(), report, console))
+	}
+}
+
+// summary returns the broker's summary, or an older broker's findings, and whether the broker responds. It
+// waits only briefly: the broker may be stopped or frozen.
+func (k *Kafka) summary() (text string, responds bool) {
+	for _, operation := range []string{"summary/get", "findings/list"} {
+		var found struct{ Text string }
+		err := post(k.ControlURL+"/"+operation+"?timeout_ms=2000", 3*time.Second, Fields{}, &found)
+		if errors.As(err, new(*url.Error)) {
+			return "", false
+		}
+		if found.Text != "" {
+			return path.Dir(operation) + " of the Kafka broker:\n" + found.Text, true
+		}
+	}
+	return "", true
+}
+
+// pause prints a text, and waits until the user interrupts. It prefers the terminal, because go test holds
+// back the output of several packages.
+func pause(text string) {
+	out, err := os.OpenFile("/dev/tty", os.O_WRONLY, 0)
+	if err != nil {
+		out = os.Stderr
+	}
+	_, _ = fmt.Fprintf(out, "%sPress Ctrl-C to end the tests.\n", text) // there is no other place to report to
+	for {
+		time.Sleep(time.Hour)
+	}
+}
