@@ -1,14 +1,16 @@
 package weir.testing;
 
+import java.util.Collection;
+import java.util.List;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 
-/** Prints the findings of brokers for a test that has failed. */
+/** Prints the summaries of brokers for a test that has failed. */
 final class Findings {
   /** The control_url of each broker in use, except those that {@link WeirExtension} reports on. */
   private static final Set<String> URLS = ConcurrentHashMap.newKeySet();
 
-  /** The last findings of the brokers that this thread's test has closed. Null outside a test. */
+  /** The last summaries of the brokers that this thread's test has closed. Null outside a test. */
   private static final ThreadLocal<StringBuilder> CLOSED = new ThreadLocal<>();
 
   private Findings() {}
@@ -23,7 +25,7 @@ final class Findings {
     return url != null && URLS.remove(url);
   }
 
-  /** Keeps the findings of a broker that is about to stop: whether its test fails is not known yet. */
+  /** Keeps the summary of a broker that is about to stop: whether its test fails is not known yet. */
   static void closing(String url) {
     if (forget(url) && CLOSED.get() != null) {
       CLOSED.get().append(summary(url));
@@ -34,30 +36,56 @@ final class Findings {
     CLOSED.set(new StringBuilder());
   }
 
-  static void testFinished(boolean hasFailed) {
+  static void testFinished(boolean hasFailed, Throwable cause) {
     StringBuilder text = CLOSED.get() == null ? new StringBuilder() : CLOSED.get();
     CLOSED.remove();
     if (hasFailed) {
       URLS.forEach(url -> text.append(summary(url)));
       System.err.print(text);
+      pauseIfAsked(URLS, cause);
     }
   }
 
+  /** With WEIR_KEEP_FAILED, keeps a failed test's brokers running until the user interrupts. */
+  static void pauseIfAsked(Collection<String> urls, Throwable cause) {
+    if (urls.isEmpty() || !"1".equals(System.getenv("WEIR_KEEP_FAILED"))) {
+      return;
+    }
+    String consoles = String.join(" ", urls).replaceAll("/control/\\S*", "");
+    System.err.println(cause + "\nWEIR_KEEP_FAILED: the broker keeps running. Its console is at " + consoles);
+    System.err.println("Press Ctrl-C to end the tests.");
+    try {
+      Thread.sleep(Long.MAX_VALUE);
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+    }
+  }
+
+  /** Removes the routine lines of a log, which would hide the summary. The broker's address is not routine. */
+  static String brief(String log) {
+    return log.replaceAll("(?m)^\\S+ level=(INFO|DEBUG) (?!msg=\"ready: |.* finding=).*\n?", "");
+  }
+
   /**
-   * Returns the findings with a heading, or "". It never fails, and waits only briefly: the broker
-   * may be stopped, frozen, or too old.
+   * Returns the summary, or an older broker's findings, with a heading, or "". It never fails, and
+   * waits only briefly: the broker may be stopped or frozen.
    */
   static String summary(String url) {
     if (url == null) {
       return "";
     }
-    try {
-      String target = url + "/findings/list?timeout_ms=2000";
-      String text =
-          Http.send("POST", target, Control.fields(), Http.JSON, 3000).getAsJsonObject().get("text").getAsString();
-      return text.isEmpty() ? "" : "findings of the Kafka broker:\n" + text;
-    } catch (RuntimeException e) {
-      return "";
+    for (String operation : List.of("summary/get", "findings/list")) {
+      try {
+        String target = url + "/" + operation + "?timeout_ms=2000";
+        String text =
+            Http.send("POST", target, Control.fields(), Http.JSON, 3000).getAsJsonObject().get("text").getAsString();
+        return text.isEmpty() ? "" : operation.split("/")[0] + " of the Kafka broker:\n" + text;
+      } catch (RuntimeException e) {
+        if (e.getCause() != null) { // the broker does not respond
+          break;
+        }
+      }
     }
+    return "";
   }
 }

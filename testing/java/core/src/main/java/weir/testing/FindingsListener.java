@@ -5,7 +5,7 @@ import org.junit.platform.launcher.TestExecutionListener;
 import org.junit.platform.launcher.TestIdentifier;
 
 /**
- * Prints findings after a failed test whose broker is not from {@link WeirTest}, such as Spring's
+ * Prints a summary after a failed test whose broker is not from {@link WeirTest}, such as Spring's
  * embedded one. The JUnit Platform loads this class as a service, so that no test needs a change.
  */
 public final class FindingsListener implements TestExecutionListener {
@@ -21,6 +21,7 @@ public final class FindingsListener implements TestExecutionListener {
 
   @Override
   public void executionFinished(TestIdentifier test, TestExecutionResult result) {
-    Findings.testFinished(result.getStatus() == TestExecutionResult.Status.FAILED);
+    boolean hasFailed = result.getStatus() == TestExecutionResult.Status.FAILED;
+    Findings.testFinished(hasFailed, result.getThrowable().orElse(null));
   }
 }

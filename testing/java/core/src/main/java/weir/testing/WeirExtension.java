@@ -13,7 +13,6 @@ import org.junit.jupiter.api.extension.ExtensionContext.Namespace;
 import org.junit.jupiter.api.extension.ExtensionContext.Store;
 import org.junit.jupiter.api.extension.ParameterContext;
 import org.junit.jupiter.api.extension.ParameterResolver;
-import org.junit.jupiter.api.extension.TestWatcher;
 import org.junit.jupiter.api.parallel.ExecutionMode;
 import org.junit.platform.commons.support.AnnotationSupport;
 import org.opentest4j.TestAbortedException;
@@ -25,8 +24,7 @@ final class WeirExtension
         BeforeEachCallback,
         AfterTestExecutionCallback,
         AfterEachCallback,
-        ParameterResolver,
-        TestWatcher {
+        ParameterResolver {
   @WeirTest
   private static final class Defaults {}
 
@@ -65,26 +63,29 @@ final class WeirExtension
   /** Runs before the methods with {@code @AfterEach}: some findings end when their clients close. */
   @Override
   public void afterTestExecution(ExtensionContext context) {
-    printFindingsIfFailed(context);
+    reportIfFailed(context);
   }
 
-  private static void printFindingsIfFailed(ExtensionContext context) {
-    if (context.getExecutionException().filter(e -> !(e instanceof TestAbortedException)).isPresent()) {
-      printFindingsOnce(context);
-    }
+  private static void reportIfFailed(ExtensionContext context) {
+    context.getExecutionException().filter(e -> !(e instanceof TestAbortedException)).ifPresent(e -> report(context, e));
   }
 
-  private static void printFindingsOnce(ExtensionContext context) {
+  /** Prints the log and the summary, once for each test. */
+  private static void report(ExtensionContext context, Throwable cause) {
     if (store(context).get(Finding.class) == null) {
       store(context).put(Finding.class, true);
-      System.err.print(Findings.summary(broker(context).controlUrl()));
+      Weir kafka = broker(context);
+      String url = kafka.controlUrl();
+      String summary = Findings.summary(url);
+      System.err.print("log of the Kafka broker:\n" + Findings.brief(kafka.log() + "\n") + summary);
+      Findings.pauseIfAsked(url == null ? List.of() : List.of(url), cause);
     }
   }
 
   /** Removes the faults that the test has added. */
   @Override
   public void afterEach(ExtensionContext context) {
-    printFindingsIfFailed(context);
+    reportIfFailed(context);
     List<?> earlier = store(context).remove(Fault.class, List.class);
     if (earlier == null) {
       return;
@@ -95,17 +96,12 @@ final class WeirExtension
       Fault.removeAll(added);
     } catch (AssertionError | WeirException e) {
       if (context.getExecutionException().isEmpty()) {
-        printFindingsOnce(context);
+        report(context, e);
         throw e;
       }
       // A test that has failed or was aborted keeps its own result.
       context.getExecutionException().get().addSuppressed(e);
     }
-  }
-
-  @Override
-  public void testFailed(ExtensionContext context, Throwable cause) {
-    System.err.println("log of the Kafka broker:\n" + broker(context).log());
   }
 
   @Override
@@ -124,7 +120,7 @@ final class WeirExtension
     return store(owner).getOrComputeIfAbsent(Weir.class, key -> openUnwatched(options(owner)), Weir.class);
   }
 
-  /** Only the tests of its own class show the findings of a broker. */
+  /** Only the tests of its own class show the summary of a broker. */
   private static Weir openUnwatched(WeirTest options) {
     Weir kafka = open(options);
     Findings.forget(kafka.controlUrl());

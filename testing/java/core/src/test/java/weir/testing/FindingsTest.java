@@ -1,13 +1,20 @@
 package weir.testing;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static java.util.stream.Collectors.joining;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 import static org.junit.jupiter.api.Assertions.fail;
 import static org.junit.platform.engine.discovery.DiscoverySelectors.selectClass;
 
+import java.io.BufferedReader;
 import java.io.ByteArrayOutputStream;
+import java.io.InputStreamReader;
 import java.io.PrintStream;
+import java.net.Socket;
+import java.net.URI;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
@@ -88,5 +95,43 @@ class FindingsTest {
     assertTrue(text.contains("notice starts-at-end (group \"own\", topic \"orders\")"), text);
     assertTrue(text.contains("billing-typo") && text.contains("own-typo"), text); // facts
     assertFalse(text.contains("(group \"passing\""), text);
+    assertEquals(2, text.lines().filter(line -> line.startsWith("Clients: ")).count(), text);
+    assertFalse(text.contains("resource limits"), text); // a routine line of the log
+  }
+
+  static class Shared {
+    private final Weir kafka = Weir.start();
+
+    @Test
+    void fails() {
+      kafka.produce("orders", "tea");
+      fail("on purpose");
+    }
+  }
+
+  /** Runs the tests of a class, in the JVM that {@link #keepFailed} starts. */
+  public static void main(String[] names) {
+    LauncherFactory.create().execute(LauncherDiscoveryRequestBuilder.request().selectors(selectClass(names[0])).build());
+  }
+
+  @Test
+  void keepFailed() throws Exception {
+    String java = Path.of(System.getProperty("java.home"), "bin", "java").toString();
+    for (Class<?> tests : List.of(Annotated.class, Shared.class)) {
+      var command =
+          new ProcessBuilder(java, "-cp", System.getProperty("java.class.path"), getClass().getName(), tests.getName());
+      command.environment().put("WEIR_KEEP_FAILED", "1");
+      Process run = command.redirectErrorStream(true).start();
+      try {
+        var lines = new BufferedReader(new InputStreamReader(run.getInputStream(), UTF_8)).lines();
+        String text = lines.takeWhile(line -> !line.contains("Ctrl-C")).collect(joining("\n"));
+        assertTrue(text.contains("value tea") && text.contains("on purpose\nWEIR_KEEP_FAILED"), text);
+        assertFalse(text.contains("does not get the variables WEIR_KEEP_FAILED"), text);
+        URI console = URI.create(text.substring(text.lastIndexOf(' ') + 1));
+        new Socket(console.getHost(), console.getPort()).close();
+      } finally {
+        run.destroy();
+      }
+    }
   }
 }
