@@ -52,10 +52,13 @@ impl Weir {
     }
 }
 
-/// Returns the findings as text, if there are any. It waits only briefly, and ignores errors: the
-/// broker may be stopped, frozen, or too old.
+/// Returns the summary, or an older broker's findings, with a heading. It waits only briefly, and
+/// ignores errors: the broker may be stopped or frozen.
 pub fn summary(control_url: &str) -> Option<String> {
-    let request = minreq::post(format!("{control_url}/findings/list?timeout_ms=2000"));
-    let response = rest::send_within(request.with_body("{}"), Duration::from_secs(3)).ok()?;
-    text(&response, "text").ok().filter(|text| !text.is_empty())
+    [("summary", "get"), ("findings", "list")].iter().find_map(|(name, verb)| {
+        let request = minreq::post(format!("{control_url}/{name}/{verb}?timeout_ms=2000"));
+        let response = rest::send_within(request.with_body("{}"), Duration::from_secs(3)).ok()?;
+        let text = text(&response, "text").ok().filter(|text| !text.is_empty())?;
+        Some(format!("{name} of the Kafka broker:\n{text}"))
+    })
 }

@@ -1,7 +1,8 @@
-//! Keeps a broker's log, and shows it with the findings when a thread that has used the broker panics.
+//! Keeps a broker's log, and shows it with the summary when a thread that has used the broker panics.
 
 use std::cell::RefCell;
 use std::collections::VecDeque;
+use std::io::Write;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, Once, OnceLock, PoisonError, Weak};
 
@@ -47,7 +48,8 @@ impl Log {
             let previous = std::panic::take_hook();
             std::panic::set_hook(Box::new(move |info| {
                 let used = USED.try_with(RefCell::take).unwrap_or_default();
-                used.iter().filter_map(Weak::upgrade).for_each(|log| log.show());
+                let logs: Vec<_> = used.iter().filter_map(Weak::upgrade).collect();
+                show(&logs, &info.to_string());
                 previous(info);
             }));
         });
@@ -61,20 +63,47 @@ impl Log {
     }
 
     /// Shows the log unless the hook has: a test can replace the hook.
-    pub fn show_once(&self) {
+    pub fn show_once(self: &Arc<Self>) {
         if !self.shown.load(Ordering::Relaxed) {
-            self.show();
+            show(&[Arc::clone(self)], "the test has panicked");
         }
     }
 
-    fn show(&self) {
+    fn report(&self) -> String {
         self.shown.store(true, Ordering::Relaxed);
+        let summary = self.control_url.get().and_then(|url| crate::findings::summary(url));
         let text = self.text();
-        if !text.is_empty() {
-            eprintln!("log of the Kafka broker:\n{text}");
-        }
-        if let Some(text) = self.control_url.get().and_then(|url| crate::findings::summary(url)) {
-            eprint!("findings of the Kafka broker:\n{text}");
-        }
+        let lines: Vec<_> = text.lines().filter(|line| !is_routine(line)).collect();
+        let log = (!lines.is_empty())
+            .then(|| format!("log of the Kafka broker:\n{}\n", lines.join("\n")));
+        log.into_iter().chain(summary).collect()
+    }
+}
+
+/// Whether a line would only hide the summary. The broker's address is not routine.
+fn is_routine(line: &str) -> bool {
+    matches!(line.split(' ').nth(1), Some("level=INFO" | "level=DEBUG"))
+        && !line.contains("msg=\"ready: ")
+        && !line.contains(" finding=")
+}
+
+/// Prints the reports. With `WEIR_KEEP_FAILED`, the brokers then run until the user interrupts.
+fn show(logs: &[Arc<Log>], failure: &str) {
+    let report: String = logs.iter().map(|log| log.report()).collect();
+    let urls = logs.iter().filter_map(|log| log.control_url.get());
+    let consoles: Vec<_> = urls.filter_map(|url| url.split("/control/").next()).collect();
+    if consoles.is_empty() || std::env::var("WEIR_KEEP_FAILED").as_deref() != Ok("1") {
+        eprint!("{report}");
+        return;
+    }
+    // eprintln! is captured until the test ends.
+    let _ = writeln!(
+        std::io::stderr(),
+        "\n{failure}\n{report}WEIR_KEEP_FAILED: the broker keeps running. Its console is at {}\n\
+         Press Ctrl-C to end the tests.",
+        consoles.join(" ")
+    );
+    loop {
+        std::thread::park();
     }
 }

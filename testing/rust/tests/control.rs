@@ -273,7 +273,8 @@ fn a_failed_test_shows_the_findings() {
         assert!(!passed);
         assert_contains(&output, "on purpose");
         assert_contains(&output, "missing-topic");
-        assert_contains(&output, "findings of the Kafka broker:\nnotice starts-at-end (group");
+        assert_contains(&output, "summary of the Kafka broker:\nClients: ");
+        assert_contains(&output, "\n  notice starts-at-end (group");
     }
     let found = &shared.findings().unwrap()[0];
     assert_eq!((&*found.name, found.group.as_deref()), ("starts-at-end", Some("billing")));
