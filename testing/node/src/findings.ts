@@ -1,5 +1,6 @@
 import { spawnSync } from "node:child_process";
-import { send } from "./http";
+import { setInterval } from "node:timers";
+import { send, TimedOut } from "./http";
 
 /** A mistake of a client that the broker has seen, which docs/troubleshooting.md explains. */
 export interface Finding {
@@ -20,21 +21,38 @@ export const controlUrls = new Set<string>();
 const timeout = 3_000;
 
 /**
- * Returns the findings with a heading, or "". The broker also logs the new ones. It never fails, and
- * waits only briefly: the broker may be stopped, frozen, or too old.
+ * Returns the text of the first operation that the broker has, with a heading, or "". The broker also
+ * logs the new findings. It never fails, and waits only briefly: the broker may be stopped or frozen.
  */
-export async function summary(url: string): Promise<string> {
-  try {
-    const { text } = (await send("POST", `${url}/findings/list?timeout_ms=2000`, {}, { timeout })) as { text?: string };
-    return text ? `findings of the Kafka broker:\n${text}` : "";
-  } catch {
-    return "";
+export async function summary(url: string, operations = ["summary/get", "findings/list"]): Promise<string> {
+  for (const operation of operations) {
+    try {
+      const { text } = (await send("POST", `${url}/${operation}?timeout_ms=2000`, {}, { timeout })) as { text?: string };
+      return text ? `${operation.split("/")[0]} of the Kafka broker:\n${text}` : "";
+    } catch (error) {
+      if (error instanceof TimedOut || (error as Error).cause) {
+        break;
+      }
+    }
   }
+  return "";
 }
 
-/** Returns the findings of all brokers. */
+/** Returns the summaries of all brokers. */
 export async function summaries(urls: string[] = [...controlUrls]): Promise<string> {
-  return (await Promise.all(urls.map(summary))).join("");
+  return (await Promise.all(urls.map((url) => summary(url)))).join("");
+}
+
+/** Whether a failed test pauses. */
+export const keepsFailed = process.env.WEIR_KEEP_FAILED === "1";
+
+/** Prints a failed test's report, and keeps its brokers running until the user interrupts. */
+export function pause(report: string): Promise<never> {
+  const consoles = [...controlUrls].map((url) => url.split("/control/")[0]).join(" ");
+  // Test runners hold back what is written to the console.
+  process.stderr.write(`\n${report}\nWEIR_KEEP_FAILED: the broker keeps running. Its console is at ${consoles}\n`);
+  process.stderr.write("Press Ctrl-C to end the tests.\n");
+  return new Promise(() => setInterval(() => undefined, 60_000));
 }
 
 /** Is `summaries` for a process that is exiting, and so cannot wait for a response itself. */

@@ -4,6 +4,7 @@ import { Control, needsControl } from "./control";
 import { active, Fault, type FaultOptions, faultTypes, removeAll, type Status } from "./fault";
 import { controlUrls, type Finding, summary } from "./findings";
 import { Group, type GroupDescription, type WaitOptions } from "./group";
+import { reportIfFailed } from "./hooks";
 import { send, TimedOut } from "./http";
 import { checkConfig, checkOptions } from "./options";
 import { Process } from "./process";
@@ -327,7 +328,8 @@ export class Weir {
     if (allMembers) {
       this.#control("allMembers"); // older brokers ignore the parameter
     }
-    await this.#logFindings();
+    await reportIfFailed();
+    await this.#addToLog(["findings/list"]); // a summary of each test would fill the log
     await send("POST", this.resetUrl + (allMembers ? "?members=all" : ""));
     await this.#removeFaults();
   }
@@ -339,11 +341,12 @@ export class Weir {
 
   /** Removes this object's faults. If it has started the broker, it stops it and removes its data. */
   async stop(): Promise<void> {
+    await reportIfFailed();
     try {
       await this.#removeFaults();
     } finally {
       if (this.#process && controlUrls.delete(this.controlUrl ?? "")) {
-        await this.#logFindings();
+        await this.#addToLog();
       }
       await this.#process?.stop();
     }
@@ -353,9 +356,9 @@ export class Weir {
     await this.stop();
   }
 
-  /** Adds the findings and facts to the log before they are lost: a failure may be reported only later. */
-  async #logFindings(): Promise<void> {
-    const text = this.controlUrl && (await summary(this.controlUrl));
+  /** Adds a summary to the log before it is lost: a failure may be reported only later. */
+  async #addToLog(operations?: string[]): Promise<void> {
+    const text = this.controlUrl && (await summary(this.controlUrl, operations));
     if (text) {
       this.#process?.addToLog(`earlier ${text.trimEnd()}`);
     }

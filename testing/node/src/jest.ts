@@ -1,7 +1,7 @@
-import { afterFile, afterTest, beforeTest } from "./hooks";
+import { afterFile, afterTest, beforeTest, hookTimeout } from "./hooks";
 import { recordEquality } from "./records";
 
-declare const beforeEach: (hook: () => unknown) => void, afterEach: typeof beforeEach, afterAll: typeof beforeEach;
+declare const beforeEach: (hook: () => unknown, timeout?: number) => void, afterEach: typeof beforeEach, afterAll: typeof beforeEach;
 declare const expect: { addEqualityTesters?: (testers: unknown[]) => void }; // since Jest 29.4
 
 interface State {
@@ -9,13 +9,15 @@ interface State {
 }
 
 /** Jest tells a hook nothing about the test, so this reads the state of its runner, jest-circus. */
-function hasFailed(): boolean {
+function errors(): unknown[] {
   const key = Object.getOwnPropertySymbols(globalThis).find((symbol) => symbol.description === "JEST_STATE_SYMBOL");
   const state = key && (Reflect.get(globalThis, key) as State);
-  return Boolean(state?.currentlyRunningTest?.errors.length);
+  return state?.currentlyRunningTest?.errors ?? [];
 }
 
 expect.addEqualityTesters?.([recordEquality]);
-beforeEach(beforeTest);
-afterEach(() => afterTest(hasFailed() ? "fail" : "pass"));
+beforeEach(() => {
+  beforeTest(errors);
+});
+afterEach(() => afterTest(errors().length > 0 ? "fail" : "pass"), hookTimeout);
 afterAll(afterFile);

@@ -11,6 +11,9 @@ const stopTimeout = 10_000;
 /** A log line about a mistaken config, which matters to tests that pass too. */
 const configWarning = /WARN.*\(set by /;
 
+/** A log line that would only hide the summary. The broker's address is not routine. */
+const routine = /^\S+ level=(INFO|DEBUG) (?!msg="ready: |.* finding=)/;
+
 /** All brokers that this process has started. */
 export const started = new Set<Process>();
 
@@ -19,8 +22,15 @@ export const started = new Set<Process>();
 process.once("exit", printLogs);
 process.on("beforeExit", () => process.off("exit", printLogs).once("exit", printLogs));
 
+let reportsAtExit = true;
+
+/** Says that failed tests print their own reports. */
+export function skipReportAtExit(): void {
+  reportsAtExit = false;
+}
+
 function printLogs(status: number): void {
-  if (!status && !process.exitCode) {
+  if (!reportsAtExit || (!status && !process.exitCode)) {
     return;
   }
   for (const { report } of started) {
@@ -92,9 +102,9 @@ export class Process {
     }
   }
 
-  /** The log with a heading. */
+  /** The log with a heading, and without routine lines. */
   get report(): string {
-    return ["log of the Kafka broker:", ...this.log].join("\n");
+    return ["log of the Kafka broker:", ...this.log.filter((line) => !routine.test(line))].join("\n");
   }
 
   /** Ends the process. It removes its files. */
@@ -126,7 +136,7 @@ export class Process {
 
 /** Leaves out the variables that are meant for the application or the developer's own broker. */
 function environment(log: string[]): NodeJS.ProcessEnv {
-  const isDropped = (name: string) => /^(KAFKA_|WEIR_(?!(BINARY|ADDRESSES)$)|CLUSTER_ID$)/.test(name);
+  const isDropped = (name: string) => /^(KAFKA_|WEIR_(?!(BINARY|ADDRESSES|KEEP_FAILED)$)|CLUSTER_ID$)/.test(name);
   const dropped = Object.keys(process.env).filter(isDropped).sort();
   if (dropped.length > 0) {
     const notice =

@@ -21,7 +21,7 @@ test("a process that fails prints the findings", () => {
   assert.equal(status, 1, stderr);
   assert.match(stderr, /own failure/);
   assert.match(stderr, /missing-topic/);
-  assert.match(stderr, /findings of the Kafka broker:\nnotice starts-at-end \(group "billing", .*fromBeginning/);
+  assert.match(stderr, /summary of the Kafka broker:\nClients: .*kafkajs[^]*\n {2}notice starts-at-end \(group "billing", .*fromBeginning/);
 });
 
 for (const method of ["reset", "stop"]) {

@@ -1,0 +1,46 @@
+import assert from "node:assert/strict";
+import { spawn, spawnSync } from "node:child_process";
+import { once } from "node:events";
+import { createServer } from "node:http";
+import { join } from "node:path";
+import { test } from "node:test";
+import { summary } from "../dist/findings.js";
+
+// Each runs a test that fails, and whose own hook then resets the broker.
+const runners = {
+  "node:test": "--test test/summary/node.mjs",
+  Vitest: "node_modules/vitest/vitest.mjs run --root test/summary vitest.test --testTimeout=120000",
+  Jest: "node_modules/jest/bin/jest.js test/summary/jest.test --testMatch **/*.cjs --testTimeout=120000",
+};
+const cwd = join(import.meta.dirname, "..");
+const env = { ...process.env, NODE_TEST_CONTEXT: undefined };
+
+for (const [name, command] of Object.entries(runners)) {
+  test(`${name} prints one summary, from before the reset`, () => {
+    const { stdout, stderr } = spawnSync(process.execPath, command.split(" "), { cwd, env, encoding: "utf8" });
+    const found = (stdout + stderr).match(/level=INFO|Clients: none|value tea/g);
+    assert.deepEqual(found, ["level=INFO", "Clients: none", "value tea"], stdout + stderr);
+  });
+
+  test(`${name} keeps the broker of a failed test`, { timeout: 120_000 }, async (t) => {
+    const run = spawn(process.execPath, command.split(" "), { cwd, env: { ...env, WEIR_KEEP_FAILED: "1" }, detached: true });
+    t.after(() => run.exitCode ?? process.kill(-run.pid));
+    let output = "";
+    await new Promise((resolve) => {
+      run.on("close", resolve);
+      for (const stream of [run.stdout, run.stderr]) {
+        stream.on("data", (data) => (output += data).includes("Ctrl-C") && resolve());
+      }
+    });
+    assert.match(output, /on purpose.*value tea/s);
+    assert.doesNotMatch(output, /does not get the variables WEIR_KEEP_FAILED/);
+    assert.ok((await globalThis.fetch(/console is at (\S+)/.exec(output)[1])).ok);
+  });
+}
+
+test("an older broker has only findings", async (t) => {
+  const old = createServer(({ url }, response) => response.writeHead(url.startsWith("/findings/") ? 200 : 404).end('{"text": "old"}'));
+  await once(old.listen(0, "127.0.0.1"), "listening");
+  t.after(() => old.close());
+  assert.equal(await summary(`http://127.0.0.1:${old.address().port}`), "findings of the Kafka broker:\nold");
+});
