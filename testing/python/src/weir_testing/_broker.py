@@ -26,6 +26,8 @@ from weir_testing._program import find_program
 from weir_testing._records import Record, Written, data_field, encode, parse_record
 from weir_testing._rest import RestProxy
 
+__tracebackhide__ = True  # pytest shows the test's line, not this module's source
+
 #: Names a server that already runs: the line of JSON that ``weir broker --ephemeral`` prints.
 ADDRESSES = "WEIR_ADDRESSES"
 
@@ -429,7 +431,7 @@ class Weir:
             if self._process:
                 if self.control_url and self.control_url in _findings.urls:
                     _findings.urls.remove(self.control_url)
-                    # The test may fail later, and the broker does not log facts.
+                    # The test may fail later, and the broker is gone by then.
                     for line in _findings.summary(self.control_url).splitlines():
                         self._process.log.add(line)
                 self._process.stop()
@@ -443,9 +445,16 @@ class Weir:
         error: BaseException | None,
         traceback: TracebackType | None,
     ) -> None:
-        if error is not None:
-            remove_all(added_through(self._api), has_failed=True)
-        self.stop()
+        # pytest.fail raises Failed, which like a skip or an interrupt is no Exception.
+        has_failed = isinstance(error, Exception) or type(error).__name__ == "Failed"
+        try:
+            if has_failed and self.control_url and _findings.keeps_failed():
+                report = f"{error!r}\n{_findings.summary(self.control_url)}"
+                _findings.pause(report, [self.control_url])
+            if error is not None:
+                remove_all(added_through(self._api), has_failed=True)
+        finally:
+            self.stop()
 
     def _parse(self, topic: str, found: list[Any], *, readable: bool) -> list[Record]:
         plain_json = readable

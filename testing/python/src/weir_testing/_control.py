@@ -9,6 +9,8 @@ from typing import Any, TypeVar
 from weir_testing import _http
 from weir_testing._errors import WeirError
 
+__tracebackhide__ = True  # pytest shows the test's line, not this module's source
+
 #: The default limit of an operation, in seconds.
 TIMEOUT = 30
 

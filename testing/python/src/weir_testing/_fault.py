@@ -10,6 +10,8 @@ from weir_testing._awaitable import in_thread
 from weir_testing._control import TIMEOUT, Control
 from weir_testing._errors import WeirError
 
+__tracebackhide__ = True  # pytest shows the test's line, not this module's source
+
 #: The faults of this process that were not removed.
 active: list[Fault] = []
 

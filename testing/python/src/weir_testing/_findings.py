@@ -2,14 +2,20 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+import os
+import time
+from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 from typing import Any
 
 from weir_testing import _http
+from weir_testing._errors import WeirError
 
 #: The control_url of each broker that this process uses.
 urls: set[str] = set()
+
+#: A file descriptor of standard error that pytest does not capture.
+uncaptured = 2
 
 
 @dataclass(frozen=True)
@@ -38,12 +44,33 @@ def parse_finding(found: Mapping[str, Any]) -> Finding:
 
 
 def summary(url: str) -> str:
-    """Return the findings as text. The broker also logs the new ones.
+    """Return the broker's summary, or an older broker's findings, with a heading.
 
-    It never fails, and waits only briefly: the broker may be stopped, frozen, or too old.
+    It never fails, and waits only briefly: the broker may be stopped or frozen.
     """
-    try:
-        found = _http.request("POST", f"{url}/findings/list?timeout_ms=2000", {}, timeout=3)
-        return str(found["text"])
-    except Exception:
-        return ""
+    for operation in "summary/get", "findings/list":
+        try:
+            found = _http.request("POST", f"{url}/{operation}?timeout_ms=2000", {}, timeout=3)
+            heading = f"{operation.split('/')[0]} of the Kafka broker"
+            return f"{heading}:\n{found['text']}" if found["text"] else ""
+        except Exception as error:
+            if type(error) is not WeirError or error.__cause__:  # other than a rejection
+                break
+    return ""
+
+
+def keeps_failed() -> bool:
+    """Return whether a failed test pauses."""
+    return os.environ.get("WEIR_KEEP_FAILED") == "1"
+
+
+def pause(report: str, control_urls: Iterable[str]) -> None:
+    """Print a failed test's report, and keep its brokers running until the user interrupts."""
+    consoles = " ".join(url.partition("/control/")[0] for url in control_urls)
+    with open(uncaptured, "w", errors="replace", closefd=False) as out:
+        out.write(
+            f"\n{report}\nWEIR_KEEP_FAILED: the broker keeps running. Its console is at {consoles}"
+            "\nPress Ctrl-C to end the tests.\n"
+        )
+    while True:
+        time.sleep(1)

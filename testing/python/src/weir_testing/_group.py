@@ -9,6 +9,8 @@ from typing import Any
 from weir_testing._awaitable import in_thread
 from weir_testing._control import TIMEOUT, Control, parse
 
+__tracebackhide__ = True  # pytest shows the test's line, not this module's source
+
 
 @dataclass(frozen=True)
 class Member:

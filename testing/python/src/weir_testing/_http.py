@@ -17,6 +17,8 @@ from uuid import UUID
 from weir_testing._awaitable import hint, interruptible
 from weir_testing._errors import WeirError
 
+__tracebackhide__ = True  # pytest shows the test's line, not this module's source
+
 TIMEOUT = 60
 
 

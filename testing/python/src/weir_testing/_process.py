@@ -6,6 +6,7 @@ import io
 import json
 import logging
 import os
+import re
 import subprocess
 import threading
 import warnings
@@ -132,11 +133,16 @@ class Log:
         return self.since(0)
 
 
+def brief(log: str) -> str:
+    """Remove the routine lines, which would hide a summary. The broker's address is not routine."""
+    return re.sub(r'(?m)^\S+ level=(INFO|DEBUG) (?!msg="ready: |.* finding=).*\n?', "", log)
+
+
 def _environment(log: Log) -> dict[str, str]:
     """Leave out the variables that are meant for the application or the developer's own broker."""
     dropped = sorted(
         name
-        for name in os.environ.keys() - {"WEIR_BINARY", "WEIR_ADDRESSES"}
+        for name in os.environ.keys() - {"WEIR_BINARY", "WEIR_ADDRESSES", "WEIR_KEEP_FAILED"}
         if name.startswith(("KAFKA_", "WEIR_")) or name == "CLUSTER_ID"
     )
     if dropped:

@@ -1,4 +1,4 @@
-"""The pytest plugin: fixtures, and the broker's log and findings beside a test that fails."""
+"""The pytest plugin: fixtures, and the broker's log and summary beside a test that fails."""
 
 from __future__ import annotations
 
@@ -19,6 +19,7 @@ _logs = pytest.StashKey[dict[_process.Log, int]]()
 _faults_before_setup = pytest.StashKey[list[_fault.Fault]]()
 _faults_before_call = pytest.StashKey[list[_fault.Fault]]()
 _broker = pytest.StashKey[Weir]()
+_has_summary = pytest.StashKey[bool]()
 _SECTION = "log of the Kafka broker"
 
 
@@ -32,6 +33,12 @@ def pytest_addoption(parser: pytest.Parser) -> None:
     parser.addini("kafka_secure", "what the broker requires: sasl, tls or both")
     parser.addini("kafka_inherit_env", "pass KAFKA_* and WEIR_* to the broker", type="bool")
     parser.addini("kafka_reset_all_members", "a reset removes connected consumers", type="bool")
+
+
+def pytest_configure() -> None:
+    """Keep standard error for a paused test. At this point, pytest does not capture it."""
+    if _findings.keeps_failed():
+        _findings.uncaptured = os.dup(2)
 
 
 @pytest.fixture(scope="session")
@@ -105,7 +112,7 @@ class _SharedBroker:
     def pytest_runtest_logreport(self, report: pytest.TestReport) -> None:
         """Add the log to reports of workers, which do not have it."""
         if report.failed and hasattr(report, "node"):
-            report.sections.append((_SECTION, self._kafka.log))
+            report.sections.append((_SECTION, _process.brief(self._kafka.log)))
 
     def pytest_unconfigure(self) -> None:
         del os.environ[ADDRESSES]
@@ -133,7 +140,7 @@ def _faults_since(
 
 @pytest.hookimpl(hookwrapper=True)
 def pytest_runtest_makereport(item: pytest.Item) -> Generator[None, Any, None]:
-    """Add the findings and logs of brokers to a test that has failed, and release its faults."""
+    """Add the summaries and logs of brokers to a test that has failed, and release its faults."""
     report: pytest.TestReport = (yield).get_result()
     if report.when == "setup":
         item.stash[_faults_before_call] = list(_fault.active)
@@ -152,11 +159,20 @@ def pytest_runtest_makereport(item: pytest.Item) -> Generator[None, Any, None]:
             item.addfinalizer(remove)  # after the report of a subtest, the test continues
         else:
             remove()
-    if report.failed:
-        findings = [_findings.summary(url) for url in sorted(_findings.urls)]
-        lengths = item.stash.get(_logs, {})  # empty if another plugin has refused the test
-        for process in _process.processes:
-            text = process.log.since(lengths.get(process.log, 0))
-            if text:
-                report.sections.append((_SECTION, text))
-        report.sections += [("findings of the Kafka broker", text) for text in findings if text]
+    # After a failed test, a failed teardown would repeat the summary.
+    if report.failed and (report.when != "teardown" or _has_summary not in item.stash):
+        item.stash[_has_summary] = True
+        _explain(item, report)
+
+
+def _explain(item: pytest.Item, report: pytest.TestReport) -> None:
+    urls = sorted(_findings.urls)
+    summaries = [_findings.summary(url).partition(":\n") for url in urls]
+    lengths = item.stash.get(_logs, {})  # empty if another plugin has refused the test
+    for process in _process.processes:
+        if text := _process.brief(process.log.since(lengths.get(process.log, 0))):
+            report.sections.append((_SECTION, text))
+    report.sections += [(heading, text) for heading, _, text in summaries if text]
+    if urls and _findings.keeps_failed():
+        sections = [f"{title}:\n{text}" for title, text in report.sections]
+        _findings.pause("\n".join([report.nodeid, report.longreprtext, *sections]), urls)
