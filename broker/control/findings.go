@@ -59,7 +59,7 @@ func (c *Control) report(ctx context.Context) (_ findings.Report, gaps []string,
 		return nil
 	})
 	if v, err := newView(ctx, c); err == nil {
-		for _, u := range v.unnoticed("") {
+		for _, u := range v.unnoticed("", true) {
 			all = append(all, findings.Unnoticed(u.Group, u.Topic, u.Client, v.server.Now()))
 		}
 	}

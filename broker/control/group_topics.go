@@ -40,7 +40,7 @@ func (v view) topicsOf(g *Group, in scope) []string {
 			topics = append(topics, tp.topic)
 		}
 	}
-	for _, u := range v.unnoticed(g.Name) {
+	for _, u := range v.unnoticed(g.Name, in.withGone) {
 		topics = append(topics, u.Topic)
 	}
 	for _, pattern := range wanted.Patterns {
@@ -57,8 +57,8 @@ func (v view) topicsOf(g *Group, in scope) []string {
 }
 
 // unnoticed returns the existing topics that members of a group, or of all groups, have yet to join with.
-func (v view) unnoticed(group string) []fault.Unnoticed {
-	return slices.DeleteFunc(v.control.faults.Subscriptions.Unnoticed(group, v.server.Now()), func(u fault.Unnoticed) bool {
+func (v view) unnoticed(group string, withGone bool) []fault.Unnoticed {
+	return slices.DeleteFunc(v.control.faults.Subscriptions.Unnoticed(group, withGone, v.server.Now()), func(u fault.Unnoticed) bool {
 		return v.Topic(u.Topic) == nil
 	})
 }

@@ -17,6 +17,7 @@ import (
 //  2. Its connection is open, or was so within lookupGrace.
 //  3. Its connection has asked for the coordinator of the member's group. Or it has asked for no
 //     coordinator, and the member has exactly the topics that existed.
+//  4. It is not superseded, or the member has had it since an earlier join.
 //
 // If members of two groups meet these conditions, it belongs to both, so that no wait succeeds by mistake.
 type lookup struct {
@@ -24,6 +25,9 @@ type lookup struct {
 	conn    *Connection
 	at      time.Time
 	missing map[string]time.Time // when the client saw that a topic exists, or zero
+	// isSuperseded is set when the missing topics exist, and the client id asks only for the others. It was
+	// then an admin client's or an earlier consumer's.
+	isSuperseded bool
 }
 
 const (
@@ -53,14 +57,20 @@ func containsAll(sorted, names []string) bool {
 
 // NoteLookup records which of the topics that a client has asked for do not exist.
 func (s *Subscriptions) NoteLookup(c *Connection, q Lookup, exists func(topic string) bool, now time.Time) {
+	if !q.Client.IsLibrdkafka() && !q.Client.IsFranzGo() {
+		return
+	}
 	q.Topics = slices.Sorted(slices.Values(q.Topics))
 	missing := slices.DeleteFunc(slices.Clone(q.Topics), exists)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	var same *lookup
 	for _, l := range s.lookups {
-		if !isSameClient(l.Client, q.Client) || l.Creates != q.Creates || !containsAll(q.Topics, l.Topics) ||
-			l.conn != c && !c.mayShareClient(l.conn) {
+		if !isSameClient(l.Client, q.Client) || l.Creates != q.Creates {
+			continue
+		}
+		l.isSuperseded = l.isSuperseded || l.isSupersededBy(q, exists)
+		if !containsAll(q.Topics, l.Topics) || l.conn != c && !c.mayShareClient(l.conn) {
 			continue
 		}
 		for topic, seen := range l.missing {
@@ -85,9 +95,19 @@ func (s *Subscriptions) NoteLookup(c *Connection, q Lookup, exists func(topic st
 	if same.conn == nil || same.conn.IsClosed.Load() || c.group != "" {
 		same.conn = c
 	}
+	same.isSuperseded = false
 	for _, topic := range missing {
 		same.missing[strings.Clone(topic)] = time.Time{}
 	}
+}
+
+func (l *lookup) isSupersededBy(q Lookup, exists func(topic string) bool) bool {
+	for topic := range l.missing {
+		if !exists(topic) || slices.Contains(q.Topics, topic) {
+			return false
+		}
+	}
+	return containsAll(l.Topics, q.Topics)
 }
 
 func (c *Connection) mayShareClient(other *Connection) bool {
@@ -102,10 +122,10 @@ func (s *Subscriptions) NoteCoordinatorLookup(c *Connection, group string) {
 }
 
 // lookupsOf returns the lookups that belong to a member which joins with these sorted topics.
-func (s *Subscriptions) lookupsOf(r MemberRequest, topics []string) []*lookup {
+func (s *Subscriptions) lookupsOf(r MemberRequest, topics []string, had []*lookup) []*lookup {
 	return slices.DeleteFunc(slices.Clone(s.lookups), func(l *lookup) bool {
 		if !isSameClient(l.Client, r.Client) || !containsAll(l.Topics, topics) ||
-			l.conn.IsClosed.Load() && r.At.Sub(l.at) > lookupGrace {
+			l.conn.IsClosed.Load() && r.At.Sub(l.at) > lookupGrace || l.isSuperseded && !slices.Contains(had, l) {
 			return true
 		}
 		if l.conn.group != "" {
@@ -122,8 +142,8 @@ type Unnoticed struct {
 	Client       findings.Client
 }
 
-// Unnoticed returns the unnoticed topics of the expected consumers in a group, or in all if group is "".
-func (s *Subscriptions) Unnoticed(group string, now time.Time) (all []Unnoticed) {
+// Unnoticed returns the unnoticed topics of the consumers that Of covers, in all groups if group is "".
+func (s *Subscriptions) Unnoticed(group string, withGone bool, now time.Time) (all []Unnoticed) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for name, members := range s.groups {
@@ -132,8 +152,11 @@ func (s *Subscriptions) Unnoticed(group string, now time.Time) (all []Unnoticed)
 				break
 			}
 			for _, l := range m.lookups {
+				// It only consumes, so another client with its id has seen the topic, or its handler is busy.
+				mustRejoin := l.Client.IsLibrdkafka() && !l.Creates
 				for topic, seen := range l.missing {
-					if m.isExpected() && !slices.Contains(m.topics, topic) && (seen.IsZero() || now.Sub(seen) < lookupGrace) {
+					isDue := seen.IsZero() || now.Sub(seen) < lookupGrace || mustRejoin && m.joinedAt.Before(seen)
+					if isDue && m.counts(withGone) && !slices.Contains(m.topics, topic) {
 						all = append(all, Unnoticed{name, topic, l.Client})
 					}
 				}

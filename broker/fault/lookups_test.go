@@ -14,6 +14,12 @@ func TestUnnoticedTopics(t *testing.T) {
 	began := time.Unix(1000, 0)
 	later := began.Add(2 * lookupGrace)
 	always := func(string) bool { return true }
+	askForOrders := func(s *Subscriptions, c *Connection) {
+		s.NoteLookup(c, Lookup{Client: app, Topics: []string{"orders"}}, always, began)
+	}
+	join := func(s *Subscriptions, at time.Time) {
+		s.NoteMember(&Connection{}, MemberRequest{Group: "billing", Member: "m", Topics: []string{"orders"}, Joins: true, Client: app, At: at})
+	}
 	for name, c := range map[string]struct {
 		asked         []string
 		before, after func(*Subscriptions, *Connection)
@@ -37,9 +43,22 @@ func TestUnnoticedTopics(t *testing.T) {
 		"it is about to rejoin": {both, nil, func(s *Subscriptions, c *Connection) {
 			s.NoteLookup(c, Lookup{Client: app, Topics: both}, always, later)
 		}, began, true},
-		"it sees the topic and does not rejoin": {both, nil, func(s *Subscriptions, c *Connection) {
-			s.NoteLookup(c, Lookup{Client: app, Topics: both}, always, began)
+		"another consumer sees the topic": {both, nil, func(s *Subscriptions, _ *Connection) {
+			s.NoteLookup(&Connection{}, Lookup{Client: app, Topics: both}, always, began.Add(time.Second))
+		}, began, true},
+		"it sees the topic and rejoins without it": {both, nil, func(s *Subscriptions, c *Connection) {
+			s.NoteLookup(c, Lookup{Client: app, Topics: both}, always, began.Add(time.Second))
+			join(s, began.Add(2*time.Second))
 		}, began, false},
+		"an admin client has created the topic": {both, askForOrders, nil, began, false},
+		"it looks for its leaders and rejoins": {both, nil, func(s *Subscriptions, c *Connection) {
+			askForOrders(s, c)
+			join(s, later)
+		}, began, true},
+		"the previous test's consumer": {both, func(s *Subscriptions, c *Connection) {
+			c.IsClosed.Store(true)
+			s.Reset()
+		}, nil, began, false},
 		"it has left": {both, nil, func(s *Subscriptions, c *Connection) {
 			s.NoteMember(c, MemberRequest{Group: "billing", Member: "m", Leaves: true})
 		}, began, false},
@@ -49,12 +68,29 @@ func TestUnnoticedTopics(t *testing.T) {
 		if c.before != nil {
 			c.before(s, conn)
 		}
-		s.NoteMember(&Connection{}, MemberRequest{Group: "billing", Member: "m", Topics: []string{"orders"}, Joins: true, Client: app, At: c.joinsAt})
+		join(s, c.joinsAt)
 		if c.after != nil {
 			c.after(s, conn)
 		}
-		if got := s.Unnoticed("billing", later); slices.Equal(got, []Unnoticed{{"billing", "payments", app}}) != c.want || len(s.Unnoticed("audit", later)) > 0 {
+		if got := s.Unnoticed("billing", false, later); slices.Equal(got, []Unnoticed{{"billing", "payments", app}}) != c.want || len(s.Unnoticed("audit", false, later)) > 0 {
 			t.Errorf("%s: got %v, want %v", name, got, c.want)
+		}
+	}
+}
+
+func TestUnnoticedTopicsByLibrary(t *testing.T) {
+	began := time.Unix(1000, 0)
+	for id, want := range map[string][2]int{"rdkafka": {1, 1}, "kgo": {1, 0}, "kafkajs": {0, 0}} {
+		s, conn, app := &Subscriptions{}, &Connection{}, findings.Client{ID: id}
+		q := Lookup{Client: app, Topics: []string{"orders", "payments"}}
+		s.NoteLookup(conn, q, func(topic string) bool { return topic == "orders" }, began)
+		s.NoteMember(conn, MemberRequest{Group: "billing", Member: "m", Topics: []string{"orders"}, Joins: true, Client: app, At: began})
+		conn.IsClosed.Store(true) // as after a broker's restart
+		before := len(s.Unnoticed("billing", true, began))
+		// franz-go's requests also name the topics that it produces to.
+		s.NoteLookup(conn, q, func(string) bool { return true }, began.Add(time.Second))
+		if got := [2]int{before, len(s.Unnoticed("billing", true, began.Add(2*lookupGrace)))}; got != want {
+			t.Errorf("%s: got %v topics before and long after it has seen the new one, want %v", id, got, want)
 		}
 	}
 }

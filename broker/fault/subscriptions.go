@@ -46,12 +46,15 @@ type subscriber struct {
 	topics           []string // sorted
 	pattern          string
 	lookups          []*lookup // as of its last join
+	joinedAt         time.Time // of a classic member
 	joinedOn, seenOn *Connection
 	hasLeft          bool
 	isRecent         bool // seen since the last reset, and not replaced
 }
 
 func (m *subscriber) isExpected() bool { return !m.hasLeft && !m.seenOn.IsClosed.Load() }
+
+func (m *subscriber) counts(withGone bool) bool { return m.isExpected() || withGone && m.isRecent }
 
 func (m *subscriber) addTopics(topics []string) {
 	for _, topic := range topics {
@@ -85,7 +88,7 @@ func (s *Subscriptions) NoteMember(c *Connection, r MemberRequest) {
 		return
 	}
 	if r.Joins {
-		*m = subscriber{joinedOn: c}
+		*m = subscriber{joinedOn: c, lookups: m.lookups}
 	}
 	m.seenOn, m.isRecent = c, true
 	if m.hasLeft = m.hasLeft || r.Leaves; m.hasLeft {
@@ -96,7 +99,7 @@ func (s *Subscriptions) NoteMember(c *Connection, r MemberRequest) {
 		m.addTopics(r.Topics)
 	}
 	if !r.At.IsZero() {
-		m.lookups = s.lookupsOf(r, m.topics)
+		m.lookups, m.joinedAt = s.lookupsOf(r, m.topics, m.lookups), r.At
 	}
 	if r.Pattern != nil {
 		m.pattern = strings.Clone(*r.Pattern)
@@ -171,6 +174,7 @@ func (s *Subscriptions) Reset() {
 		m.isRecent = false
 		return m.hasLeft
 	})
+	s.lookups = slices.DeleteFunc(s.lookups, func(l *lookup) bool { return l.conn.IsClosed.Load() })
 }
 
 // Wanted is what the consumers of a group subscribe to.
@@ -189,7 +193,7 @@ func (s *Subscriptions) Of(group string, withGone bool) (w Wanted) {
 	hasMembers := false
 	for id, m := range s.groups[group] {
 		switch {
-		case !m.isExpected() && !(withGone && m.isRecent):
+		case !m.counts(withGone):
 		case id.manual != nil:
 			w.Manual = append(w.Manual, m.topics...)
 		default:

@@ -62,6 +62,12 @@ func (c Client) library() library {
 	return java
 }
 
+// IsLibrdkafka reports whether a client uses librdkafka, or one of its bindings.
+func (c Client) IsLibrdkafka() bool { return c.library() == librdkafka }
+
+// IsFranzGo reports whether a client uses franz-go.
+func (c Client) IsFranzGo() bool { return c.library() == franzGo }
+
 // ControlSoftware is the Software of the records that tests write with the control API.
 const ControlSoftware = "weir-control"
 

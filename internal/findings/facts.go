@@ -173,8 +173,8 @@ func Unnoticed(group, topic string, c Client, now time.Time) Finding {
 	return Finding{
 		Name: UnnoticedTopic, Severity: Fact, Group: group, Topic: topic, FirstSeen: now, LastSeen: now,
 		Evidence: fmt.Sprintf("The topic did not exist when %s asked for it, so that client has joined without it.", c),
-		Fix: fmt.Sprintf("Create the topic before the consumer starts, or lower its %s. If only another group "+
-			"subscribes to it, give each group its own client id.", refreshSetting.to(c)),
+		Fix: fmt.Sprintf("Create the topic before the consumer starts, or lower its %s. If the group does not "+
+			"subscribe to it, pass the group's topics to the wait.", refreshSetting.to(c)),
 	}
 }
 
