@@ -52,6 +52,21 @@ func TestSummary(t *testing.T) {
 	wantSummary(t, kafka, "is stopped", "Groups:\n  incomplete: all brokers are stopped")
 }
 
+func TestSummaryShowsADeadLetterBeforeAbortedRecords(t *testing.T) {
+	b := brokertest.Start(t)
+	kafka := brokertest.Control(t, b)
+	r := order("tea")
+	r.Headers = []brokertest.Header{{Key: "error", Value: []byte("no price")}}
+	kafka.Produce("orders", r)
+	producer := newClient(t, b.Addr(), kgo.TransactionalID("shop"))
+	mustSucceed(t, producer.BeginTransaction())
+	for range 20 {
+		mustSucceed(t, producer.ProduceSync(t.Context(), &kgo.Record{Topic: "orders"}).FirstErr())
+	}
+	mustSucceed(t, producer.EndTransaction(t.Context(), kgo.TryAbort))
+	wantSummary(t, kafka, "value tea, headers error=no price\n")
+}
+
 func TestSummaryFitsOnAScreen(t *testing.T) {
 	b := brokertest.Start(t)
 	kafka := brokertest.Control(t, b)

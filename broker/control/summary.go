@@ -3,6 +3,7 @@ package control
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strconv"
@@ -25,7 +26,8 @@ const (
 	summaryTopics   = 6
 	summaryRecords  = 2 // of each topic
 	summaryGroups   = 5
-	summaryFindings = 8
+	summaryLags     = 3 // of each group
+	summaryFindings = 5
 	summaryText     = 100 // characters of a name, key or value
 )
 
@@ -105,6 +107,9 @@ func (v view) summarizeGroups(ctx context.Context) ([]string, error) {
 		}
 		return err
 	})
+	if err == nil && len(names) == 0 && v.control.notRunning() != "" {
+		err = errors.New("a stopped broker may coordinate groups")
+	}
 	for _, name := range sortedSet(names) {
 		g, groupErr := v.describeGroup(ctx, name, scope{withGone: true})
 		if groupErr != nil {
@@ -120,11 +125,11 @@ func (v view) summarizeGroups(ctx context.Context) ([]string, error) {
 		topics = sortedSet(topics)
 		slices.SortStableFunc(topics, func(a, b string) int { return cmp.Compare(lags[b], lags[a]) })
 		line := fmt.Sprintf("%s: %s, members: %d", printable([]byte(name)), g.State, len(g.Members))
-		for _, topic := range topics[:min(len(topics), summaryTopics)] {
+		for _, topic := range topics[:min(len(topics), summaryLags)] {
 			line += fmt.Sprintf(", lag in %s: %d", topic, lags[topic])
 		}
-		if len(topics) > summaryTopics {
-			line += fmt.Sprintf(", and %d more topics", len(topics)-summaryTopics)
+		if len(topics) > summaryLags {
+			line += fmt.Sprintf(", and %d more topics", len(topics)-summaryLags)
 		}
 		if len(lags) > 0 {
 			behind = append(behind, line)
@@ -170,6 +175,13 @@ func (v view) summarizeTopics(ctx context.Context) (entries []string, err error)
 		for _, r := range x.records {
 			entry += fmt.Sprintf("\n    partition %d, offset %d: key %s, value %s", r.Partition, r.Offset,
 				readable(r.Key, r.ReadableKey), readable(r.Value, r.ReadableValue))
+			var headers []string // a dead letter has its reason there
+			for _, h := range r.Headers {
+				headers = append(headers, fmt.Sprintf("%s=%s", h.Key, h.Value))
+			}
+			if len(headers) > 0 {
+				entry += ", headers " + printable([]byte(strings.Join(headers, ", ")))
+			}
 		}
 		shown = append(shown, entry)
 	}
@@ -178,12 +190,12 @@ func (v view) summarizeTopics(ctx context.Context) (entries []string, err error)
 
 // newestRecords returns the last records that a read_committed consumer gets, oldest first, and a remark.
 func (v view) newestRecords(ctx context.Context, topic string, partitions int) (newest []Record, note string) {
-	const lookBack = 16 // offsets, because markers and aborted records have some
+	const lookBack, furthest = 16, 4096 // offsets, because markers and aborted records have some
 	for p := range int32(partitions) {
 		b, err := v.bounds(ctx, topic, p)
 		var last []Record
-		if err == nil {
-			s := scan{topic: topic, partition: p, next: max(b.start, b.stable-lookBack), end: b.stable, committed: true}
+		for back := int64(lookBack); err == nil && len(last) == 0 && back <= furthest; back *= lookBack {
+			s := scan{topic: topic, partition: p, next: max(b.start, b.stable-back), end: b.stable, committed: true}
 			err = v.scan(ctx, &s, batchBytes, func(r *record.Record) bool {
 				last = append(last[max(len(last)+1-summaryRecords, 0):], copyRecord(topic, p, r))
 				return true
