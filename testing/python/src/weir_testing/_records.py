@@ -69,8 +69,8 @@ def parse_record(found: Mapping[str, Any], *, plain_json: bool = False) -> Recor
     vars(record).update(headers=found["headers"], timestamp=found["timestamp"])
     vars(record).update(readable_key=found.get("key"), readable_value=found.get("value"))
     if plain_json and value and record.readable_value is None:
-        with suppress(ValueError):
-            vars(record).update(readable_value=json.loads(value))
+        with suppress(ValueError, RecursionError):
+            vars(record).update(readable_value=json.loads(value.decode()))
     return record
 
 

@@ -7,6 +7,7 @@ import os
 import re
 import warnings
 from collections.abc import Generator, Iterator
+from contextlib import suppress
 from typing import Any
 
 import pytest
@@ -175,4 +176,6 @@ def _explain(item: pytest.Item, report: pytest.TestReport) -> None:
     report.sections += [(heading, text) for heading, _, text in summaries if text]
     if urls and _findings.keeps_failed():
         sections = [f"{title}:\n{text}" for title, text in report.sections]
-        _findings.pause("\n".join([report.nodeid, report.longreprtext, *sections]), urls)
+        with suppress(KeyboardInterrupt):  # pytest warns if a hook wrapper raises it
+            _findings.pause("\n".join([report.nodeid, report.longreprtext, *sections]), urls)
+        item.session.shouldstop = "interrupted"
