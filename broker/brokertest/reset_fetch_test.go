@@ -119,9 +119,11 @@ func TestResetKeepsLeaders(t *testing.T) {
 		}
 		return all
 	}
-	want := leaders() // both on broker 1, which has loaded the fixtures alone
-	Reset(t, b)
-	if got := leaders(); len(got) != 2 || !slices.Equal(got, want) {
-		t.Errorf("the leaders are %v, and were %v", got, want)
+	want := leaders()
+	for range 10 { // a random placement keeps them half of the time
+		Reset(t, b)
+		if got := leaders(); len(got) != 2 || !slices.Equal(got, want) {
+			t.Fatalf("the leaders are %v, and were %v", got, want)
+		}
 	}
 }
