@@ -75,12 +75,16 @@ func StartCluster(ctx context.Context, n int, cfg ClusterConfig) (*Cluster, erro
 		old = more[:1]
 		more = more[1:]
 	}
+	c.peers.Starting.Store(n > 1)
 	err := c.startBrokers(ctx, old)
 	if err == nil {
 		err = c.startBrokers(ctx, more)
 	}
 	if err == nil {
 		err = c.Wait(ctx)
+	}
+	if err == nil {
+		err = c.peers.CompleteStart(ctx)
 	}
 	if err != nil {
 		return nil, errors.Join(err, c.Close())

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"weir/broker/fixtures"
 	"weir/broker/partition"
 	"weir/broker/replica"
@@ -31,6 +33,7 @@ func (s *initialState) readFixtures(settings *config.Static, now time.Time, log 
 	}
 	set, err := fixtures.Read(os.DirFS(s.dir), fixtures.Defaults{
 		Partitions: int32(settings.Int("num.partitions")),
+		Replicas:   int16(settings.Int("default.replication.factor")),
 		NowMs:      now.UnixMilli(),
 	})
 	if err != nil {
@@ -69,16 +72,81 @@ func (n *Node) completeMetadata(ctx context.Context) (unfinished bool, err error
 		}
 		return false, nil
 	}
-	// the first start of an earlier version can leave this state
-	if err := n.requireAllNodes([]*Node{n}); err != nil {
-		n.log.Warn("the fixtures were not loaded, or a reset was not completed", "reason", err.Error())
-		return false, n.storage.dirs.EndReset()
+	if n.defersFixtures() {
+		return false, n.createAllButTopics(ctx)
 	}
 	alone := []*Node{n}
-	if err := n.restoreMetadata(ctx, alone, true); err != nil {
-		return true, err
+	// the first start of an earlier version can leave this state
+	if err := n.requireAllNodes(alone); err != nil {
+		return false, n.abandonReset(err)
 	}
-	return true, n.initial.appendRecords(ctx, n.cluster.raft.Image(), alone)
+	return true, n.loadInitialState(ctx, alone)
+}
+
+// defersFixtures reports whether CompleteStart loads the fixtures, so that their topics are placed on all brokers.
+// A source that has topics needs them earlier.
+func (n *Node) defersFixtures() bool {
+	switch n.storage.source.(type) {
+	case bootstrapped, ownData:
+		return n.initial.dir != "" && n.cfg.Peers.isStarting()
+	}
+	return false
+}
+
+// createAllButTopics creates the users, ACLs and group configs of the fixtures in a new cluster. The other
+// brokers may need them to join.
+func (n *Node) createAllButTopics(ctx context.Context) error {
+	if n.requireAllNodes([]*Node{n}) != nil {
+		return nil
+	}
+	_, err := n.resetMetadata(ctx, []*Node{n}, &controller.ResetRequest{ // CompleteStart reports a rejected line
+		Then: slices.DeleteFunc(slices.Clone(n.initial.fixtures.Requests), func(q kmsg.Request) bool {
+			return q.Key() == kmsg.CreateTopics.Int16()
+		}),
+		Coordinators: true,
+	})
+	return err
+}
+
+// CompleteStart loads the fixtures that the brokers have deferred. All brokers must be in service.
+func (p *Peers) CompleteStart(ctx context.Context) error {
+	p.Starting.Store(false)
+	all := Running(p)
+	for _, n := range all {
+		if err := n.loadDeferred(ctx, all); err != nil {
+			return fmt.Errorf("broker %d: %w", n.nodeID, err)
+		}
+	}
+	return nil
+}
+
+func (n *Node) loadDeferred(ctx context.Context, all []*Node) error {
+	if unfinished, err := n.storage.dirs.ResetUnfinished(); err != nil || !unfinished {
+		return err
+	}
+	if err := n.requireAllNodes(all); err != nil {
+		return n.abandonReset(err)
+	}
+	for range n.cluster.raft.Image().Topics() { // of an interrupted attempt, or of a client that knew a port
+		return n.Reset(ctx, false)
+	}
+	if err := n.loadInitialState(ctx, all); err != nil {
+		return err
+	}
+	return n.completeGroups(ctx)
+}
+
+func (n *Node) abandonReset(reason error) error {
+	n.log.Warn("the fixtures were not loaded, or a reset was not completed", "reason", reason.Error())
+	return n.storage.dirs.EndReset()
+}
+
+// loadInitialState creates all topics with their records. The coordinators must have no state in memory.
+func (n *Node) loadInitialState(ctx context.Context, all []*Node) error {
+	if err := n.restoreMetadata(ctx, all, true); err != nil {
+		return err
+	}
+	return n.initial.appendRecords(ctx, n.cluster.raft.Image(), all)
 }
 
 // completeGroups stores the offsets of the source's groups, which completes the first start or a
@@ -95,6 +163,16 @@ func (n *Node) completeGroups(ctx context.Context) error {
 // the coordinators are running, they remove their own state.
 func (n *Node) restoreMetadata(ctx context.Context, all []*Node, coordinators bool) error {
 	set := n.initial.fixtures
+	brokers := 0
+	for _, x := range all {
+		if x.settings.HasRole("broker") {
+			brokers++
+		}
+	}
+	if reduced := set.FitReplicas(brokers); len(reduced) > 0 && coordinators { // the first start
+		n.log.Warn("fixture topics get a lower replication factor, because there are too few brokers",
+			"topics", reduced, "brokers", brokers)
+	}
 	topics, end, err := n.storage.source.beginReset()
 	if err != nil {
 		return err
@@ -125,7 +203,8 @@ func (s *initialState) recordEnds(img *controller.Image) map[partition.ID]int64 
 	return ends
 }
 
-// appendRecords appends the records of the fixtures to the partitions of these brokers.
+// appendRecords appends the records of the fixtures to the partitions of these brokers. It returns when all in-sync
+// replicas have them, so that a test can stop any broker immediately.
 func (s *initialState) appendRecords(
 	ctx context.Context, img *controller.Image, all []*Node,
 ) error {
@@ -136,24 +215,34 @@ func (s *initialState) appendRecords(
 		leaders[b.nodeID] = b.storage.replicas
 		b.storage.replicas.KeepInitialRecords(ends)
 	}
+	acks := make([]partition.Ack, len(s.fixtures.Batches))
 	for i := range s.fixtures.Batches {
 		batch := &s.fixtures.Batches[i]
 		buf = append(buf[:0], batch.Records...)
 		topic := img.Topic(batch.Topic)
-		var res partition.AppendResult
-		leaders[topic.Partitions[batch.Partition].Leader].Append(
-			partition.ID{Topic: topic.ID, Partition: batch.Partition},
-			&partition.AppendRequest{Version: 12, Acks: 1, Records: buf}, &res)
-		if res.Ack != nil {
-			select {
-			case <-res.Ack.Done():
-				res.Code = res.Ack.Code()
-			case <-ctx.Done():
-				return context.Cause(ctx)
-			}
+		p := topic.Partitions[batch.Partition]
+		q := partition.AppendRequest{Version: 12, Acks: -1, Records: buf}
+		if len(p.Replicas) == 1 {
+			q.Acks = 1 // whatever min.insync.replicas is
 		}
-		if res.Code != protocol.None {
+		var res partition.AppendResult
+		leaders[p.Leader].Append(partition.ID{Topic: topic.ID, Partition: batch.Partition}, &q, &res)
+		if acks[i] = res.Ack; res.Ack == nil && res.Code != protocol.None {
 			return s.refused(batch.Place, res.Code, res.Message)
+		}
+	}
+	for i, ack := range acks {
+		if ack == nil {
+			continue
+		}
+		select {
+		case <-ack.Done():
+		case <-ctx.Done():
+			return fmt.Errorf("fixtures in %s: %s: the records are not on all in-sync replicas yet: %w", s.dir,
+				s.fixtures.Batches[i].Place, context.Cause(ctx))
+		}
+		if code := ack.Code(); code != protocol.None {
+			return s.refused(s.fixtures.Batches[i].Place, code, "")
 		}
 	}
 	return nil

@@ -229,9 +229,9 @@ func (cl *cluster) connectMetadata() {
 		Report:      cl.hooks.report,
 		Log:         cl.log,
 		Now:         cl.cfg.Now,
-		Closed: func() bool { // a reset restores a single broker
+		Closed: func() bool { // a reset restores a single broker, unless CompleteStart follows
 			unfinished, err := cl.storage.dirs.ResetUnfinished()
-			return unfinished || err != nil
+			return unfinished && !cl.cfg.Peers.isStarting() || err != nil
 		},
 		Single: func() string { return cl.storage.source.traits().whyAlone },
 		Sick: func() bool {

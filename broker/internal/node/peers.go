@@ -2,6 +2,7 @@ package node
 
 import (
 	"sync"
+	"sync/atomic"
 
 	"weir/controller"
 	"weir/controller/raft"
@@ -13,6 +14,8 @@ type Peers struct {
 	mu        sync.Mutex
 	addresses map[string]string // the latest address for each node id
 	Running   func() []Handle   // the brokers that have started, by node id
+	// Starting is set while several brokers start together. CompleteStart must follow.
+	Starting atomic.Bool
 }
 
 // Running returns the nodes of the brokers that have started, by node id.
@@ -30,6 +33,8 @@ func (n *Node) withPeers() []*Node {
 	}
 	return Running(n.cfg.Peers)
 }
+
+func (p *Peers) isStarting() bool { return p != nil && p.Starting.Load() }
 
 func (p *Peers) addAddress(nodeID, address string) {
 	if p == nil {
