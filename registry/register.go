@@ -67,7 +67,7 @@ func (b *submitted) checkSchema(subject string) error {
 					"{name='%s', subject='%s', version=%d}", subject, r.Name, r.Subject, r.Version)}
 		}
 	}
-	return checkRules(b.RuleSet)
+	return state.CheckRules(b.RuleSet)
 }
 
 // registration is the answer to a registration. Its fields have another order than those of a

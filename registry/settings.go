@@ -37,7 +37,7 @@ func (s *server) changeConfig(q *request) (any, error) {
 		return nil, err
 	}
 	for _, rules := range []*state.RuleSet{b.DefaultRuleSet, b.OverrideRuleSet} {
-		if err := checkRules(rules); err != nil {
+		if err := state.CheckRules(rules); err != nil {
 			return nil, err
 		}
 	}

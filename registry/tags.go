@@ -18,7 +18,7 @@ func (s *server) updateTags(q *request) (any, error) {
 		}
 	}
 	for _, rules := range []*state.RuleSet{wanted.AddedRules, wanted.RuleSet} {
-		if err := checkRules(rules); err != nil {
+		if err := state.CheckRules(rules); err != nil {
 			return nil, err
 		}
 	}

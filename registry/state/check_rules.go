@@ -1,4 +1,4 @@
-package registry
+package state
 
 import (
 	"fmt"
@@ -7,8 +7,6 @@ import (
 	"strings"
 	"unicode"
 	"unicode/utf8"
-
-	"weir/registry/state"
 )
 
 // The kinds, modes and places of rules that clients know.
@@ -27,14 +25,14 @@ var (
 
 const longestRuleName = 256
 
-// checkRules returns an error for rules that clients could not read or apply.
-func checkRules(rules *state.RuleSet) error {
+// CheckRules returns an error for rules that clients could not read or apply.
+func CheckRules(rules *RuleSet) error {
 	if rules == nil {
 		return nil
 	}
 	groups := []struct {
 		name  string
-		rules []state.Rule
+		rules []Rule
 		modes []string
 	}{
 		{"Migration", rules.MigrationRules, migrationModes},
@@ -42,13 +40,13 @@ func checkRules(rules *state.RuleSet) error {
 		{"Encoding", rules.EncodingRules, domainModes},
 	}
 	if !slices.Contains(rulePlaces, rules.EnabledAt) {
-		return badBody(fmt.Sprintf("enableAt is %q, and must be one of %s", rules.EnabledAt,
-			strings.Join(rulePlaces[1:], ", ")))
+		return newError(http.StatusBadRequest, "The body of the request cannot be read: enableAt is %q, and must be one of %s",
+			rules.EnabledAt, strings.Join(rulePlaces[1:], ", "))
 	}
 	for _, group := range groups {
 		for _, r := range group.rules {
 			if !slices.Contains(ruleKinds, r.Kind) || !slices.Contains(ruleModes, r.Mode) {
-				return &state.Error{Code: http.StatusBadRequest,
+				return &Error{Code: http.StatusBadRequest,
 					Message: fmt.Sprintf("The rule %q has the kind %q and the mode %q. "+
 						"Kinds are %s. Modes are %s.", r.Name, r.Kind, r.Mode,
 						strings.Join(ruleKinds[1:], ", "), strings.Join(ruleModes[1:], ", "))}
@@ -67,7 +65,7 @@ func checkRules(rules *state.RuleSet) error {
 				problem = group.name + " rules can only be " + strings.Join(group.modes[1:], ", ")
 			}
 			if problem != "" {
-				return &state.Error{Code: 42210, Message: problem}
+				return &Error{Code: 42210, Message: problem}
 			}
 			isKnown[r.Name] = true
 		}
@@ -76,7 +74,7 @@ func checkRules(rules *state.RuleSet) error {
 }
 
 // checkRule returns what is wrong with a rule, or nothing.
-func checkRule(r *state.Rule) string {
+func checkRule(r *Rule) string {
 	isLetter := func(c rune) bool { return c == '_' || unicode.IsLetter(c) }
 	first, size := utf8.DecodeRuneInString(r.Name)
 	switch {
