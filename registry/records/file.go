@@ -12,6 +12,7 @@ import (
 	"weir/registry/protobuf"
 	"weir/registry/readable"
 	"weir/registry/schema"
+	"weir/registry/serde"
 )
 
 // File is a local schema for data that has no schema id.
@@ -55,7 +56,7 @@ func readImports(path string, importDirs []string) (kind schema.Type, text strin
 			return "", "", nil, fmt.Errorf("cannot read the import directory: %w", err)
 		}
 	}
-	if text, err = ReadSchemaFile(path); err != nil {
+	if text, err = serde.ReadSchemaFile(path); err != nil {
 		return "", "", nil, err
 	}
 	switch strings.ToLower(filepath.Ext(path)) {
@@ -74,15 +75,6 @@ func readImports(path string, importDirs []string) (kind schema.Type, text strin
 	return kind, text, imports, nil
 }
 
-// ReadSchemaFile returns the text of a file, without a byte order mark.
-func ReadSchemaFile(path string) (string, error) {
-	data, err := os.ReadFile(path)
-	if err != nil {
-		return "", fmt.Errorf("cannot read the schema file: %w", err)
-	}
-	return strings.TrimPrefix(string(data), "\ufeff"), nil
-}
-
 // protoImports tolerates a missing import unless a field needs it. Many only define options, and are
 // fetched by a build tool.
 func protoImports(path, text string, dirs []string) (imports []schema.Import, err error) {
@@ -95,12 +87,12 @@ func protoImports(path, text string, dirs []string) (imports []schema.Import, er
 			return err
 		}
 		for _, name := range names {
-			found := FindImport(schema.Protobuf, name, path, dirs)
+			found := serde.FindImport(schema.Protobuf, name, path, dirs)
 			if found == "" {
 				missing = append(missing, name)
 				continue
 			}
-			other, err := ReadSchemaFile(found)
+			other, err := serde.ReadSchemaFile(found)
 			if err != nil {
 				return err
 			}
@@ -124,44 +116,21 @@ func protoImports(path, text string, dirs []string) (imports []schema.Import, er
 	return imports, err
 }
 
-// FindImport returns the path of a file that the file from imports, or "". It looks in dirs and beside
-// from; for Protobuf, also in the directories above.
-func FindImport(kind schema.Type, name, from string, dirs []string) string {
-	if absolute, err := filepath.Abs(from); err == nil {
-		from = absolute
-	}
-	dir := filepath.Dir(from)
-	dirs = append(slices.Clip(dirs), dir)
-	for ; kind == schema.Protobuf && dir != filepath.Dir(dir); dir = filepath.Dir(dir) {
-		dirs = append(dirs, filepath.Dir(dir))
-	}
-	for _, dir := range dirs {
-		path := filepath.Join(dir, filepath.FromSlash(name))
-		if kind == schema.Protobuf && path == from { // it means another file with its name
-			continue
-		}
-		if info, err := os.Stat(path); err == nil && info.Mode().IsRegular() { // any error: parents are guesses; a missing import is reported
-			return path
-		}
-	}
-	return ""
-}
-
 // avroImports adds the files that define the types that a schema uses without defining them. Avro has
 // no import statement.
 func avroImports(text string, dirs []string) (imports []schema.Import, err error) {
 	seen := map[string]bool{text: true}
 	var add func(text string) error
 	add = func(text string) error {
-		for _, name := range listAvroNames(text).undefined() {
-			path, _, err := FindAvroFile(name, dirs)
+		for _, name := range serde.UndefinedAvroNames(text) {
+			path, _, err := serde.FindAvroFile(name, dirs)
 			if err != nil {
 				return err
 			}
 			if path == "" {
 				continue // Parse reports it
 			}
-			other, err := ReadSchemaFile(path)
+			other, err := serde.ReadSchemaFile(path)
 			if err != nil {
 				return err
 			}
@@ -181,4 +150,17 @@ func avroImports(text string, dirs []string) (imports []schema.Import, err error
 	}
 	_, err = avro.Parse(text, imports)
 	return imports, err
+}
+
+// ReadSchemaFile is [serde.ReadSchemaFile].
+func ReadSchemaFile(path string) (string, error) { return serde.ReadSchemaFile(path) }
+
+// FindImport is [serde.FindImport].
+func FindImport(kind schema.Type, name, from string, dirs []string) string {
+	return serde.FindImport(kind, name, from, dirs)
+}
+
+// FindAvroFile is [serde.FindAvroFile].
+func FindAvroFile(name string, dirs []string) (file, first string, err error) {
+	return serde.FindAvroFile(name, dirs)
 }

@@ -6,15 +6,16 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 
 	"weir/registry/protobuf"
-	"weir/registry/records"
 	"weir/registry/remote"
 	"weir/registry/schema"
+	"weir/registry/serde"
+	"weir/registry/state"
 )
 
 // NewSchema is a file that is to become a version of a subject.
@@ -28,49 +29,34 @@ type NewSchema struct {
 // ErrIncompatible means that a command has printed why a schema is incompatible.
 var ErrIncompatible = errors.New("the schema is incompatible")
 
-// schemaTypes has the values of --type, and file extensions.
-var schemaTypes = map[string]schema.Type{"avro": schema.Avro, ".avsc": schema.Avro, "protobuf": schema.Protobuf,
-	".proto": schema.Protobuf, "json": schema.JSONSchema, ".json": schema.JSONSchema}
-
 // load returns the file of n, after the files that it needs. It leaves mistakes in that file to the registry.
-func (s *Subjects) load(ctx context.Context, n NewSchema) ([]*schemaFile, error) {
-	text, err := records.ReadSchemaFile(n.File)
-	if err != nil {
-		return nil, err
-	}
-	kind, ok := schemaTypes[strings.ToLower(cmp.Or(n.Type, filepath.Ext(n.File)))]
-	if !ok {
+func (s *Subjects) load(ctx context.Context, n NewSchema) ([]*serde.SchemaFile, error) {
+	f := &serde.SchemaFile{Reference: state.Reference{Subject: n.Subject}, Path: n.File, Kind: serde.TypeOfFile(n.File, n.Type)}
+	if f.Kind == "" {
 		return nil, fmt.Errorf("the type of %s is unknown: use --type avro, protobuf or json", n.File)
 	}
-	if strings.TrimSpace(text) == "" { // a registry can take that for its latest version
-		return nil, fmt.Errorf("%s is empty", n.File)
-	}
-	for _, dir := range n.ImportDirs {
-		if _, err := os.ReadDir(dir); err != nil {
-			return nil, fmt.Errorf("cannot read the import directory: %w", err)
-		}
-	}
-	f := &schemaFile{Reference: remote.Reference{Subject: n.Subject}, path: n.File, text: text, kind: kind}
-	im := importer{dirs: n.ImportDirs, byName: map[string]*schemaFile{}}
+	var registered []*serde.SchemaFile
 	for _, text := range n.References {
 		given, err := s.findReference(ctx, text)
 		if err != nil {
 			return nil, err
 		}
-		im.byName[given.Name] = given
-		f.need(given)
+		registered = append(registered, given)
 	}
-	if f.parse() == nil { // imports that only define options would make it another version
-		return []*schemaFile{f}, nil
+	return f.Load(n.ImportDirs, registered, "add --import-dir with its directory, or --reference name=subject if it is registered")
+}
+
+// toRequest returns a file as a request, and whether all that it needs is registered.
+func toRequest(f *serde.SchemaFile) (s remote.Schema, isComplete bool) {
+	s = remote.Schema{Type: string(f.Kind), Text: f.Text}
+	for _, other := range f.Needs {
+		s.References = append(s.References, remote.Reference(other.Reference))
 	}
-	if err := im.follow(f); err != nil && (len(im.files) > 0 || !errors.Is(err, errInvalidSchema)) {
-		return nil, fmt.Errorf("%s: %w", n.File, err)
-	}
-	return append(im.files, f), nil
+	return s, !slices.ContainsFunc(f.Needs, func(other *serde.SchemaFile) bool { return other.Version == 0 })
 }
 
 // findReference returns the version for a value of --reference.
-func (s *Subjects) findReference(ctx context.Context, text string) (*schemaFile, error) {
+func (s *Subjects) findReference(ctx context.Context, text string) (*serde.SchemaFile, error) {
 	name, subject, _ := strings.Cut(text, "=")
 	version := "latest"
 	if at := strings.LastIndexByte(subject, '@'); at >= 0 {
@@ -80,9 +66,9 @@ func (s *Subjects) findReference(ctx context.Context, text string) (*schemaFile,
 		return nil, fmt.Errorf("--reference %q: use name=subject or name=subject@version", text)
 	}
 	v, err := s.find(ctx, subject, version)
-	f := &schemaFile{Reference: remote.Reference{Name: name, Subject: subject, Version: v.Number}, text: v.Text}
+	f := &serde.SchemaFile{Reference: state.Reference{Name: name, Subject: subject, Version: v.Number}, Text: v.Text}
 	if err == nil {
-		f.imports, err = s.registry.GetImports(ctx, []remote.Reference{f.Reference})
+		f.Imports, err = s.registry.GetImports(ctx, []remote.Reference{remote.Reference(f.Reference)})
 	}
 	if err != nil {
 		return nil, fmt.Errorf("--reference %s: %w", text, err)
@@ -105,7 +91,7 @@ func (s *Subjects) Register(ctx context.Context, n NewSchema) error {
 		if isImport && f.Version != 0 {
 			continue
 		}
-		loaded, _ := f.schema()
+		loaded, _ := toRequest(f)
 		id, err = s.registry.Register(ctx, f.Subject, loaded)
 		if refusal, ok := errors.AsType[*remote.Refusal](err); ok && refusal.Status == http.StatusConflict {
 			return s.printIncompatible(f, []string{refusal.Message})
@@ -119,7 +105,7 @@ func (s *Subjects) Register(ctx context.Context, n NewSchema) error {
 			return n.failure("find the new version of", f, err)
 		}
 		fmt.Fprintln(s.output.Err, escapeHidden(fmt.Sprintf("the import %s is registered as version %d of subject %s",
-			f.path, f.Version, f.Subject)))
+			f.Path, f.Version, f.Subject)))
 	}
 	values, version := map[string]any{"subject": n.Subject, "id": id, "version": nil}, "a version"
 	if number := files[len(files)-1].Version; number != 0 {
@@ -145,9 +131,9 @@ func (s *Subjects) Check(ctx context.Context, n NewSchema) error {
 }
 
 // checkFiles tests each file against its subject, and notes the versions of those that are registered.
-func (s *Subjects) checkFiles(ctx context.Context, n NewSchema, files []*schemaFile) error {
+func (s *Subjects) checkFiles(ctx context.Context, n NewSchema, files []*serde.SchemaFile) error {
 	for _, f := range files {
-		loaded, isComplete := f.schema()
+		loaded, isComplete := toRequest(f)
 		if isComplete && len(files) > 1 {
 			v, err := s.registry.FindVersion(ctx, f.Subject, loaded)
 			if f.Version = v.Number; err == nil {
@@ -172,8 +158,8 @@ func (s *Subjects) checkFiles(ctx context.Context, n NewSchema, files []*schemaF
 	return nil
 }
 
-func (s *Subjects) printIncompatible(f *schemaFile, reasons []string) error {
-	t := table{title: fmt.Sprintf("%s is incompatible with subject %s", f.path, f.Subject),
+func (s *Subjects) printIncompatible(f *serde.SchemaFile, reasons []string) error {
+	t := table{title: fmt.Sprintf("%s is incompatible with subject %s", f.Path, f.Subject),
 		values: map[string]any{"subject": f.Subject, "compatible": false, "reasons": reasons}}
 	for _, text := range explainReasons(reasons) {
 		t.footer += "  " + escapeHidden(text) + "\n"
@@ -181,17 +167,17 @@ func (s *Subjects) printIncompatible(f *schemaFile, reasons []string) error {
 	return cmp.Or(s.output.print(t), ErrIncompatible)
 }
 
-func (n NewSchema) failure(verb string, f *schemaFile, err error) error {
+func (n NewSchema) failure(verb string, f *serde.SchemaFile, err error) error {
 	const invalidSchema = 42201
 	if refusal, ok := errors.AsType[*remote.Refusal](err); ok && refusal.Code == invalidSchema {
-		if imports, _ := protobuf.ListImports(f.text); len(imports) > len(f.needs) { // other registries need them all
+		if imports, _ := protobuf.ListImports(f.Text); len(imports) > len(f.Needs) { // other registries need them all
 			err = fmt.Errorf("%w\nIf it needs its imports, register those first, and add --reference name=subject", err)
 		}
 		if n.Type == "" && strings.EqualFold(filepath.Ext(n.File), ".json") {
 			err = fmt.Errorf("%w\nIt was read as a JSON Schema. If it is Avro, add --type avro", err)
 		}
 	}
-	return fmt.Errorf("cannot %s %s for subject %s: %w", verb, f.path, f.Subject, err)
+	return fmt.Errorf("cannot %s %s for subject %s: %w", verb, f.Path, f.Subject, err)
 }
 
 // Deletion selects what Delete deletes.
@@ -315,4 +301,41 @@ func (s *Subjects) Compatibility(ctx context.Context, subject, level string) err
 	}
 	return s.output.done(map[string]any{"subject": subject, "compatibility": level, "default": !isOwn},
 		"subject %s has the compatibility level %s", subject, text)
+}
+
+// compareHere does what the registry's check does, for a file with imports that the registry does not have.
+func (s *Subjects) compareHere(ctx context.Context, f *serde.SchemaFile) ([]string, error) {
+	versions, err := s.registry.ListVersions(ctx, f.Subject)
+	versions = slices.DeleteFunc(versions, func(v remote.Version) bool { return v.Deleted })
+	if err != nil || len(versions) == 0 {
+		return nil, err
+	}
+	slices.SortFunc(versions, func(a, b remote.Version) int { return cmp.Compare(a.Number, b.Number) })
+	level, _, err := s.registry.Level(ctx, f.Subject)
+	if err != nil || level == string(schema.None) {
+		return nil, err
+	}
+	if versions[len(versions)-1].Format() != string(f.Kind) {
+		return []string{"Incompatible because of different schema type"}, nil
+	}
+	versions = slices.DeleteFunc(versions, func(v remote.Version) bool { return v.Format() != string(f.Kind) })
+	if !strings.HasSuffix(level, "_TRANSITIVE") {
+		versions = versions[len(versions)-1:]
+	}
+	earlier := make([]schema.Schema, len(versions))
+	for i, v := range versions {
+		imports, err := s.registry.GetImports(ctx, v.References)
+		if err == nil {
+			earlier[i], err = serde.Formats[f.Kind].Parse(v.Text, imports)
+		}
+		if err != nil {
+			return nil, fmt.Errorf("version %d: %w", v.Number, err)
+		}
+	}
+	at, reasons := schema.FindIncompatibilities(schema.Level(level), f.Parsed, earlier)
+	if at < 0 {
+		return nil, nil
+	}
+	return append(reasons, fmt.Sprintf("{oldSchemaVersion: %d}", versions[at].Number),
+		fmt.Sprintf("{compatibility: '%s'}", level)), nil
 }

@@ -1,4 +1,4 @@
-package records
+package serde
 
 import (
 	"encoding/json"
@@ -63,7 +63,9 @@ func listAvroNames(text string) *avroNames {
 	return n
 }
 
-func (n *avroNames) undefined() []string {
+// UndefinedAvroNames returns the types that a schema uses without defining them.
+func UndefinedAvroNames(text string) []string {
+	n := listAvroNames(text)
 	return slices.DeleteFunc(n.used, func(name string) bool { return slices.Contains(n.defined, name) })
 }
 
