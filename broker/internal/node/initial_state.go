@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"log/slog"
 	"os"
+	"path/filepath"
 	"slices"
 	"time"
 
@@ -31,7 +32,12 @@ func (s *initialState) readFixtures(settings *config.Static, now time.Time, log 
 	if s.dir = settings.String("fixtures"); s.dir == "" {
 		return nil
 	}
+	path, err := filepath.Abs(s.dir)
+	if err != nil {
+		return fmt.Errorf("fixtures in %s: %w", s.dir, err)
+	}
 	set, err := fixtures.Read(os.DirFS(s.dir), fixtures.Defaults{
+		Dir:        path,
 		Partitions: int32(settings.Int("num.partitions")),
 		Replicas:   int16(settings.Int("default.replication.factor")),
 		NowMs:      now.UnixMilli(),
@@ -41,7 +47,7 @@ func (s *initialState) readFixtures(settings *config.Static, now time.Time, log 
 	}
 	s.fixtures = set
 	for _, warning := range set.Warnings {
-		log.Warn("a fixture record may be wrong", "fixtures", s.dir, "reason", warning)
+		log.Warn("a fixture may be wrong", "fixtures", s.dir, "reason", warning)
 	}
 	if set.ACLs && settings.String("authorizer.class.name") == "" {
 		log.Warn("the fixtures contain ACLs, but they are not enforced: authorizer.class.name is "+
