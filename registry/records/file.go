@@ -11,8 +11,8 @@ import (
 	"weir/registry/avro"
 	"weir/registry/protobuf"
 	"weir/registry/readable"
+	"weir/registry/remote"
 	"weir/registry/schema"
-	"weir/registry/serde"
 )
 
 // File is a local schema for data that has no schema id.
@@ -56,7 +56,7 @@ func readImports(path string, importDirs []string) (kind schema.Type, text strin
 			return "", "", nil, fmt.Errorf("cannot read the import directory: %w", err)
 		}
 	}
-	if text, err = serde.ReadSchemaFile(path); err != nil {
+	if text, err = remote.ReadSchemaFile(path); err != nil {
 		return "", "", nil, err
 	}
 	switch strings.ToLower(filepath.Ext(path)) {
@@ -87,12 +87,12 @@ func protoImports(path, text string, dirs []string) (imports []schema.Import, er
 			return err
 		}
 		for _, name := range names {
-			found := serde.FindImport(schema.Protobuf, name, path, dirs)
+			found := remote.FindImport(schema.Protobuf, name, path, dirs)
 			if found == "" {
 				missing = append(missing, name)
 				continue
 			}
-			other, err := serde.ReadSchemaFile(found)
+			other, err := remote.ReadSchemaFile(found)
 			if err != nil {
 				return err
 			}
@@ -122,15 +122,15 @@ func avroImports(text string, dirs []string) (imports []schema.Import, err error
 	seen := map[string]bool{text: true}
 	var add func(text string) error
 	add = func(text string) error {
-		for _, name := range serde.UndefinedAvroNames(text) {
-			path, _, err := serde.FindAvroFile(name, dirs)
+		for _, name := range remote.UndefinedAvroNames(text) {
+			path, _, err := remote.FindAvroFile(name, dirs)
 			if err != nil {
 				return err
 			}
 			if path == "" {
 				continue // Parse reports it
 			}
-			other, err := serde.ReadSchemaFile(path)
+			other, err := remote.ReadSchemaFile(path)
 			if err != nil {
 				return err
 			}
@@ -152,15 +152,15 @@ func avroImports(text string, dirs []string) (imports []schema.Import, err error
 	return imports, err
 }
 
-// ReadSchemaFile is [serde.ReadSchemaFile].
-func ReadSchemaFile(path string) (string, error) { return serde.ReadSchemaFile(path) }
+// ReadSchemaFile is [remote.ReadSchemaFile].
+func ReadSchemaFile(path string) (string, error) { return remote.ReadSchemaFile(path) }
 
-// FindImport is [serde.FindImport].
+// FindImport is [remote.FindImport].
 func FindImport(kind schema.Type, name, from string, dirs []string) string {
-	return serde.FindImport(kind, name, from, dirs)
+	return remote.FindImport(kind, name, from, dirs)
 }
 
-// FindAvroFile is [serde.FindAvroFile].
+// FindAvroFile is [remote.FindAvroFile].
 func FindAvroFile(name string, dirs []string) (file, first string, err error) {
-	return serde.FindAvroFile(name, dirs)
+	return remote.FindAvroFile(name, dirs)
 }

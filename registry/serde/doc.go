@@ -2,5 +2,5 @@
 // of Confluent's REST proxy: Avro's JSON encoding, the JSON mapping of Protobuf, or any JSON that
 // fits a JSON Schema.
 //
-// Start with Codec in codec.go. SchemaFile reads a schema and its imports from an application's files.
+// Start with Codec in codec.go.
 package serde

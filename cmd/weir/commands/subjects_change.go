@@ -14,8 +14,6 @@ import (
 	"weir/registry/protobuf"
 	"weir/registry/remote"
 	"weir/registry/schema"
-	"weir/registry/serde"
-	"weir/registry/state"
 )
 
 // NewSchema is a file that is to become a version of a subject.
@@ -30,12 +28,12 @@ type NewSchema struct {
 var ErrIncompatible = errors.New("the schema is incompatible")
 
 // load returns the file of n, after the files that it needs. It leaves mistakes in that file to the registry.
-func (s *Subjects) load(ctx context.Context, n NewSchema) ([]*serde.SchemaFile, error) {
-	f := &serde.SchemaFile{Reference: state.Reference{Subject: n.Subject}, Path: n.File, Kind: serde.TypeOfFile(n.File, n.Type)}
+func (s *Subjects) load(ctx context.Context, n NewSchema) ([]*remote.SchemaFile, error) {
+	f := &remote.SchemaFile{Reference: remote.Reference{Subject: n.Subject}, Path: n.File, Kind: remote.TypeOfFile(n.File, n.Type)}
 	if f.Kind == "" {
 		return nil, fmt.Errorf("the type of %s is unknown: use --type avro, protobuf or json", n.File)
 	}
-	var registered []*serde.SchemaFile
+	var registered []*remote.SchemaFile
 	for _, text := range n.References {
 		given, err := s.findReference(ctx, text)
 		if err != nil {
@@ -47,16 +45,16 @@ func (s *Subjects) load(ctx context.Context, n NewSchema) ([]*serde.SchemaFile, 
 }
 
 // toRequest returns a file as a request, and whether all that it needs is registered.
-func toRequest(f *serde.SchemaFile) (s remote.Schema, isComplete bool) {
+func toRequest(f *remote.SchemaFile) (s remote.Schema, isComplete bool) {
 	s = remote.Schema{Type: string(f.Kind), Text: f.Text}
 	for _, other := range f.Needs {
-		s.References = append(s.References, remote.Reference(other.Reference))
+		s.References = append(s.References, other.Reference)
 	}
-	return s, !slices.ContainsFunc(f.Needs, func(other *serde.SchemaFile) bool { return other.Version == 0 })
+	return s, !slices.ContainsFunc(f.Needs, func(other *remote.SchemaFile) bool { return other.Version == 0 })
 }
 
 // findReference returns the version for a value of --reference.
-func (s *Subjects) findReference(ctx context.Context, text string) (*serde.SchemaFile, error) {
+func (s *Subjects) findReference(ctx context.Context, text string) (*remote.SchemaFile, error) {
 	name, subject, _ := strings.Cut(text, "=")
 	version := "latest"
 	if at := strings.LastIndexByte(subject, '@'); at >= 0 {
@@ -66,9 +64,9 @@ func (s *Subjects) findReference(ctx context.Context, text string) (*serde.Schem
 		return nil, fmt.Errorf("--reference %q: use name=subject or name=subject@version", text)
 	}
 	v, err := s.find(ctx, subject, version)
-	f := &serde.SchemaFile{Reference: state.Reference{Name: name, Subject: subject, Version: v.Number}, Text: v.Text}
+	f := &remote.SchemaFile{Reference: remote.Reference{Name: name, Subject: subject, Version: v.Number}, Text: v.Text}
 	if err == nil {
-		f.Imports, err = s.registry.GetImports(ctx, []remote.Reference{remote.Reference(f.Reference)})
+		f.Imports, err = s.registry.GetImports(ctx, []remote.Reference{f.Reference})
 	}
 	if err != nil {
 		return nil, fmt.Errorf("--reference %s: %w", text, err)
@@ -131,7 +129,7 @@ func (s *Subjects) Check(ctx context.Context, n NewSchema) error {
 }
 
 // checkFiles tests each file against its subject, and notes the versions of those that are registered.
-func (s *Subjects) checkFiles(ctx context.Context, n NewSchema, files []*serde.SchemaFile) error {
+func (s *Subjects) checkFiles(ctx context.Context, n NewSchema, files []*remote.SchemaFile) error {
 	for _, f := range files {
 		loaded, isComplete := toRequest(f)
 		if isComplete && len(files) > 1 {
@@ -158,7 +156,7 @@ func (s *Subjects) checkFiles(ctx context.Context, n NewSchema, files []*serde.S
 	return nil
 }
 
-func (s *Subjects) printIncompatible(f *serde.SchemaFile, reasons []string) error {
+func (s *Subjects) printIncompatible(f *remote.SchemaFile, reasons []string) error {
 	t := table{title: fmt.Sprintf("%s is incompatible with subject %s", f.Path, f.Subject),
 		values: map[string]any{"subject": f.Subject, "compatible": false, "reasons": reasons}}
 	for _, text := range explainReasons(reasons) {
@@ -167,7 +165,7 @@ func (s *Subjects) printIncompatible(f *serde.SchemaFile, reasons []string) erro
 	return cmp.Or(s.output.print(t), ErrIncompatible)
 }
 
-func (n NewSchema) failure(verb string, f *serde.SchemaFile, err error) error {
+func (n NewSchema) failure(verb string, f *remote.SchemaFile, err error) error {
 	const invalidSchema = 42201
 	if refusal, ok := errors.AsType[*remote.Refusal](err); ok && refusal.Code == invalidSchema {
 		if imports, _ := protobuf.ListImports(f.Text); len(imports) > len(f.Needs) { // other registries need them all
@@ -304,7 +302,7 @@ func (s *Subjects) Compatibility(ctx context.Context, subject, level string) err
 }
 
 // compareHere does what the registry's check does, for a file with imports that the registry does not have.
-func (s *Subjects) compareHere(ctx context.Context, f *serde.SchemaFile) ([]string, error) {
+func (s *Subjects) compareHere(ctx context.Context, f *remote.SchemaFile) ([]string, error) {
 	versions, err := s.registry.ListVersions(ctx, f.Subject)
 	versions = slices.DeleteFunc(versions, func(v remote.Version) bool { return v.Deleted })
 	if err != nil || len(versions) == 0 {
@@ -326,7 +324,7 @@ func (s *Subjects) compareHere(ctx context.Context, f *serde.SchemaFile) ([]stri
 	for i, v := range versions {
 		imports, err := s.registry.GetImports(ctx, v.References)
 		if err == nil {
-			earlier[i], err = serde.Formats[f.Kind].Parse(v.Text, imports)
+			earlier[i], err = remote.Formats[f.Kind].Parse(v.Text, imports)
 		}
 		if err != nil {
 			return nil, fmt.Errorf("version %d: %w", v.Number, err)

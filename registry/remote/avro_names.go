@@ -1,4 +1,4 @@
-package serde
+package remote
 
 import (
 	"encoding/json"

@@ -1,4 +1,4 @@
-package serde
+package remote
 
 import (
 	"cmp"
@@ -14,7 +14,6 @@ import (
 	"weir/registry/jsonschema"
 	"weir/registry/protobuf"
 	"weir/registry/schema"
-	"weir/registry/state"
 )
 
 // Formats has the parser of each schema type.
@@ -32,12 +31,12 @@ func TypeOfFile(path, name string) schema.Type {
 
 // SchemaFile is a file that becomes a version of a subject, or without a Path, a registered version.
 type SchemaFile struct {
-	state.Reference // its Version is 0 until the registry is known to have it
-	Path, Text      string
-	Kind            schema.Type
-	Needs           []*SchemaFile
-	Imports         []schema.Import // what Needs has, also indirectly; of a registered version, also itself
-	Parsed          schema.Schema
+	Reference  // its Version is 0 until the registry is known to have it
+	Path, Text string
+	Kind       schema.Type
+	Needs      []*SchemaFile
+	Imports    []schema.Import // what Needs has, also indirectly; of a registered version, also itself
+	Parsed     schema.Schema
 }
 
 // Load reads the file at f.Path, and returns it after the files that it needs. It looks for those in registered, in
@@ -54,7 +53,7 @@ func (f *SchemaFile) Load(dirs []string, registered []*SchemaFile, advice string
 			return nil, fmt.Errorf("cannot read the import directory: %w", err)
 		}
 	}
-	im := importer{dirs: dirs, advice: advice, byName: map[string]*SchemaFile{}}
+	im := fileImporter{dirs: dirs, advice: advice, byName: map[string]*SchemaFile{}}
 	for _, given := range registered {
 		im.byName[given.Name] = given
 		f.need(given)
@@ -85,8 +84,8 @@ func (f *SchemaFile) parse() (err error) {
 	return err
 }
 
-// importer finds the files that a schema file needs.
-type importer struct {
+// fileImporter finds the files that a schema file needs.
+type fileImporter struct {
 	dirs   []string
 	advice string
 	byName map[string]*SchemaFile
@@ -97,7 +96,7 @@ type importer struct {
 var errInvalidSchema = errors.New("the schema is invalid")
 
 // follow adds what f needs, and parses it.
-func (im *importer) follow(f *SchemaFile) error {
+func (im *fileImporter) follow(f *SchemaFile) error {
 	var missing []string
 	if f.Kind == schema.Protobuf {
 		names, err := protobuf.ListImports(f.Text)
@@ -134,7 +133,7 @@ func (im *importer) follow(f *SchemaFile) error {
 }
 
 // add adds the schema that f refers to by a name. Like Confluent's serializers, it uses the name as the subject.
-func (im *importer) add(f *SchemaFile, name string) (isFound bool, err error) {
+func (im *fileImporter) add(f *SchemaFile, name string) (isFound bool, err error) {
 	if given := im.byName[name]; given != nil && given.Path == "" {
 		f.need(given)
 		return true, nil
