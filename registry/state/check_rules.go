@@ -2,7 +2,6 @@ package state
 
 import (
 	"fmt"
-	"net/http"
 	"slices"
 	"strings"
 	"unicode"
@@ -23,7 +22,10 @@ var (
 	domainModes    = []string{"", "WRITE", "READ", "WRITEREAD"}
 )
 
-const longestRuleName = 256
+const (
+	longestRuleName = 256
+	codeBadRequest  = 400
+)
 
 // CheckRules returns an error for rules that clients could not read or apply.
 func CheckRules(rules *RuleSet) error {
@@ -40,13 +42,13 @@ func CheckRules(rules *RuleSet) error {
 		{"Encoding", rules.EncodingRules, domainModes},
 	}
 	if !slices.Contains(rulePlaces, rules.EnabledAt) {
-		return newError(http.StatusBadRequest, "The body of the request cannot be read: enableAt is %q, and must be one of %s",
+		return newError(codeBadRequest, "The body of the request cannot be read: enableAt is %q, and must be one of %s",
 			rules.EnabledAt, strings.Join(rulePlaces[1:], ", "))
 	}
 	for _, group := range groups {
 		for _, r := range group.rules {
 			if !slices.Contains(ruleKinds, r.Kind) || !slices.Contains(ruleModes, r.Mode) {
-				return &Error{Code: http.StatusBadRequest,
+				return &Error{Code: codeBadRequest,
 					Message: fmt.Sprintf("The rule %q has the kind %q and the mode %q. "+
 						"Kinds are %s. Modes are %s.", r.Name, r.Kind, r.Mode,
 						strings.Join(ruleKinds[1:], ", "), strings.Join(ruleModes[1:], ", "))}
