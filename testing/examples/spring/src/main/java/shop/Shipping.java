@@ -1,0 +1,57 @@
+package shop;
+
+import java.util.HashMap;
+import java.util.Map;
+import org.apache.kafka.clients.consumer.ConsumerRecord;
+import org.apache.kafka.common.TopicPartition;
+import org.springframework.boot.SpringApplication;
+import org.springframework.boot.autoconfigure.SpringBootApplication;
+import org.springframework.context.annotation.Bean;
+import org.springframework.kafka.annotation.KafkaListener;
+import org.springframework.kafka.core.KafkaTemplate;
+import org.springframework.kafka.listener.DeadLetterPublishingRecoverer;
+import org.springframework.kafka.listener.DefaultErrorHandler;
+import tools.jackson.core.JacksonException;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.json.JsonMapper;
+
+/** Ships an order when it has been both placed and paid. */
+@SpringBootApplication
+public class Shipping {
+  record Shipment(JsonNode item, JsonNode amount) {}
+
+  private final KafkaTemplate<String, String> template;
+  private final JsonMapper json;
+
+  /** The events by order id and topic. A real service keeps them in a database. */
+  private final Map<String, Map<String, JsonNode>> pending = new HashMap<>();
+
+  Shipping(KafkaTemplate<String, String> template, JsonMapper json) {
+    this.template = template;
+    this.json = json;
+  }
+
+  public static void main(String[] args) {
+    SpringApplication.run(Shipping.class, args);
+  }
+
+  @KafkaListener(topics = {"orders", "payments"}, groupId = "shipping")
+  void receive(ConsumerRecord<String, String> record) {
+    JsonNode event = json.readTree(record.value());
+    Map<String, JsonNode> parts = pending.computeIfAbsent(record.key(), id -> new HashMap<>());
+    parts.put(record.topic(), event);
+    if (parts.size() == 2) {
+      var shipment = new Shipment(parts.get("orders").get("item"), parts.get("payments").get("amount"));
+      template.send("shipments", record.key(), json.writeValueAsString(shipment)).join();
+      pending.remove(record.key());
+    }
+  }
+
+  @Bean
+  static DefaultErrorHandler deadLetters(KafkaTemplate<String, String> template) {
+    var anyPartition = new TopicPartition("shipping.DLT", -1);
+    var handler = new DefaultErrorHandler(new DeadLetterPublishingRecoverer(template, (record, error) -> anyPartition));
+    handler.addNotRetryableExceptions(JacksonException.class);
+    return handler;
+  }
+}

@@ -1,0 +1,52 @@
+package shop;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+
+import java.time.Duration;
+import java.util.List;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.springframework.beans.factory.annotation.Autowired;
+import org.springframework.boot.test.context.SpringBootTest;
+import org.springframework.context.annotation.Import;
+import org.springframework.test.annotation.DirtiesContext;
+import weir.testing.KafkaRecord;
+import weir.testing.Weir;
+import weir.testing.spring.WeirConfiguration;
+
+/** Each test gets an empty broker, and a new instance of the service. */
+@SpringBootTest
+@Import(WeirConfiguration.class)
+@DirtiesContext(classMode = DirtiesContext.ClassMode.AFTER_EACH_TEST_METHOD)
+class ShippingTest {
+  static final Duration TIMEOUT = Duration.ofSeconds(30);
+
+  @Autowired Weir kafka;
+
+  @BeforeEach
+  void createResultTopics() {
+    kafka.createTopic("shipments", 1);
+    kafka.createTopic("shipping.DLT", 1);
+  }
+
+  @Test
+  void paidOrderShips() {
+    kafka.produce("orders", "17", "{\"item\": \"tea\"}");
+    kafka.produce("payments", "17", "{\"amount\": 5}");
+
+    KafkaRecord shipment = kafka.records("shipments", 1, TIMEOUT).get(0);
+    assertEquals("17", shipment.key());
+    assertEquals("{\"item\":\"tea\",\"amount\":5}", shipment.value());
+  }
+
+  @Test
+  void badRecordIsDeadLettered() {
+    kafka.produce("orders", "18", "not JSON");
+
+    KafkaRecord dead = kafka.records("shipping.DLT", 1, TIMEOUT).get(0);
+    assertEquals("18", dead.key());
+    assertEquals("not JSON", dead.value());
+    kafka.group("shipping").waitCaughtUp();
+    assertEquals(List.of(), kafka.records("shipments"));
+  }
+}
