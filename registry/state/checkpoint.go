@@ -3,7 +3,9 @@ package state
 import (
 	"encoding/json"
 	"fmt"
+	"maps"
 	"math"
+	"slices"
 
 	"weir/protocol"
 )
@@ -25,11 +27,36 @@ type checkpoint struct {
 	Writer
 }
 
-// skip is the range of ids that the registry has left out after the last recovery of its cluster. Clients and records
-// may have ids that only the lost end of the topic knew, also in contexts that are lost altogether.
+// skip is the range of ids that the registry has left out after the last recovery or reset of its cluster. Clients and
+// records may have ids that only the lost part of the topic knew, also in contexts that are lost altogether.
 type skip struct {
 	Recovery protocol.LastRecovery `json:"recovery"`
 	Through  int32                 `json:"through"` // new ids in all contexts are higher
+}
+
+// maxSkipped keeps one imported id from using up the ids of all contexts for good.
+const maxSkipped = 1 << 30
+
+// SkipIDs gives higher ids than this one to the new schemas of all contexts.
+func (s *State) SkipIDs(through int32) {
+	if through <= maxSkipped {
+		s.skip.Through = max(s.skip.Through, through)
+	}
+}
+
+// HighestIDIn returns the highest id for SkipIDs in the value of a record, or 0.
+func HighestIDIn(value []byte) (highest int32) {
+	var v struct {
+		ID int32 `json:"id"`
+		checkpoint
+	}
+	_ = json.Unmarshal(value, &v) // other kinds of records have no ids
+	for _, id := range slices.AppendSeq([]int32{v.ID, v.Skip.Through}, maps.Values(v.HighestIDs)) {
+		if id <= maxSkipped {
+			highest = max(highest, id)
+		}
+	}
+	return highest
 }
 
 // skippedIDs is the least number of ids that a recovery skips.

@@ -58,9 +58,7 @@ func (x *index) addVersion(v *Version) {
 	x.subjects[v.Subject] = slices.Insert(versions, position, v)
 
 	name, _ := splitSubject(v.Subject)
-	if name == defaultContext {
-		x.retired.remove(v.ID) // fixtures and imports bring their ids back
-	}
+	x.retired.remove(contextID{name, v.ID}) // fixtures and imports bring their ids back
 	c := x.contexts.findOrAdd(name)
 	if same := c.versions[v.ID]; len(same) > 0 && same[0].Text == v.Text {
 		v.Text = same[0].Text // one copy of the text is enough
@@ -186,7 +184,7 @@ func (x *index) HighestID(subject string) int32 {
 // FindGUID returns the versions that have a schema.
 func (x *index) FindGUID(id GUID) []*Version {
 	if earlier, ok := x.retired.byGUID[id]; ok && len(x.guids[id]) == 0 {
-		return x.retired.find(earlier)
+		return x.retired.find(earlier, "")
 	}
 	return x.guids[id]
 }

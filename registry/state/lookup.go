@@ -104,8 +104,11 @@ func (s *State) FindID(id int32, subject string) ([]*Version, error) {
 				return found, nil
 			}
 		}
+		if found := s.retired.findOwned(contextID{name, id}, bare); found != nil {
+			return found, nil
+		}
 	}
-	if found := s.retired.find(id); found != nil && name == defaultContext {
+	if found := s.retired.find(contextID{name, id}, ""); found != nil && (bare == "" || name == defaultContext) {
 		return found, nil
 	}
 	c := s.contexts[name]

@@ -14,20 +14,27 @@ const retiredPrefix = "weir-reset-"
 // maxRetiredBytes limits the memory of retired schemas. The oldest are forgotten first.
 const maxRetiredBytes = 32 << 20
 
-// retired has the schemas that earlier states had in the default context. Serializers remember
-// their ids across a reset, so consumers must still find them. They belong to no subject.
+// retired has the schemas that earlier states had. Serializers remember their ids across a reset,
+// so consumers must still find them. They belong to no subject.
 type retired struct {
-	byID    map[int32]*retiredSchema
-	byGUID  map[GUID]int32
-	order   []int32 // the keys of byID, oldest first; may have ids that were revived
+	byID    map[contextID]*retiredSchema
+	byGUID  map[GUID]contextID
+	order   []contextID // the keys of byID, oldest first; may have ids that were revived
 	bytes   int
 	isShown bool
 }
 
+// contextID identifies a schema, because each context has its own ids.
+type contextID struct {
+	context string
+	id      int32
+}
+
 type retiredSchema struct {
-	version Version
-	guid    GUID // as clients know it, with the original references
-	bytes   int
+	version  Version
+	subjects []string // that had it, without their context
+	guid     GUID     // as clients know it, with the original references
+	bytes    int
 }
 
 // ShowRetired makes the schemas of earlier states readable by id and GUID, in this state and in
@@ -38,29 +45,18 @@ func (s *State) ShowRetired() { s.retired.isShown = true }
 // be used afterwards.
 func (s *State) retire() retired {
 	r := s.retired
-	c := s.contexts[defaultContext]
-	if c == nil {
-		return r
-	}
 	if r.byID == nil {
-		r.byID, r.byGUID = map[int32]*retiredSchema{}, map[GUID]int32{}
+		r.byID, r.byGUID = map[contextID]*retiredSchema{}, map[GUID]contextID{}
 	}
-	r.order = slices.DeleteFunc(r.order, func(id int32) bool { return r.byID[id] == nil })
-	for _, id := range slices.Sorted(maps.Keys(c.versions)) {
-		v := c.versions[id][0]
-		const overhead = 400 // the struct and its map entries
-		x := &retiredSchema{version: *v, guid: v.GUID(), bytes: len(encode(v)) + overhead}
-		x.version.Deleted = true
-		x.version.References = slices.Clone(v.References)
-		for i, ref := range v.References {
-			to, err := s.FindVersion(QualifyLike(ref.Subject, v.Subject), ref.Version, WithDeleted)
-			if err == nil && ContextOf(to.Subject) == defaultContext {
-				x.version.References[i] = Reference{ref.Name, retiredPrefix + strconv.Itoa(int(to.ID)), 1}
-			}
+	r.order = slices.DeleteFunc(r.order, func(key contextID) bool { return r.byID[key] == nil })
+	for _, name := range slices.Sorted(maps.Keys(s.contexts)) {
+		versions := s.contexts[name].versions
+		for _, id := range slices.Sorted(maps.Keys(versions)) {
+			key, x := contextID{name, id}, s.retireSchema(versions[id])
+			r.byID[key], r.byGUID[x.guid] = x, key
+			r.order = append(r.order, key)
+			r.bytes += x.bytes
 		}
-		r.byID[id], r.byGUID[x.guid] = x, id
-		r.order = append(r.order, id)
-		r.bytes += x.bytes
 	}
 	for r.bytes > maxRetiredBytes {
 		r.remove(r.order[0])
@@ -69,30 +65,71 @@ func (s *State) retire() retired {
 	return r
 }
 
+// retireSchema returns the schema that these versions share.
+func (s *State) retireSchema(versions []*Version) *retiredSchema {
+	const overhead, perSubject = 400, 16 // the struct and its map entries; a string's header
+	v := versions[0]
+	x := &retiredSchema{version: *v, guid: v.GUID(), bytes: len(encode(v)) + overhead}
+	for _, owner := range versions {
+		x.subjects = append(x.subjects, NameInContext(owner.Subject))
+		x.bytes += len(owner.Subject) + perSubject
+	}
+	x.version.Deleted = true
+	x.version.References = slices.Clone(v.References)
+	for i, ref := range v.References {
+		to, err := s.FindVersion(QualifyLike(ref.Subject, v.Subject), ref.Version, WithDeleted)
+		if err != nil {
+			continue
+		}
+		subject := retiredPrefix + strconv.Itoa(int(to.ID))
+		if context := ContextOf(to.Subject); context != defaultContext || ContextOf(v.Subject) != defaultContext {
+			subject = ":" + context + ":" + subject
+		}
+		x.version.References[i] = Reference{ref.Name, subject, 1}
+	}
+	return x
+}
+
 // remove forgets a retired schema, if there is one with the id.
-func (r *retired) remove(id int32) {
-	x := r.byID[id]
+func (r *retired) remove(key contextID) {
+	x := r.byID[key]
 	if x == nil {
 		return
 	}
-	if r.byGUID[x.guid] == id {
+	if r.byGUID[x.guid] == key {
 		delete(r.byGUID, x.guid)
 	}
-	delete(r.byID, id)
+	delete(r.byID, key)
 	r.bytes -= x.bytes
 }
 
-// find returns the retired schema with an id as a list, or nil.
-func (r *retired) find(id int32) []*Version {
-	if x := r.byID[id]; x != nil && r.isShown {
+// find returns the retired schema with an id as a list, or nil. A subject other than "" must have had it.
+func (r *retired) find(key contextID, subject string) []*Version {
+	if x := r.byID[key]; x != nil && r.isShown && (subject == "" || slices.Contains(x.subjects, subject)) {
 		return []*Version{&x.version}
+	}
+	return nil
+}
+
+// findOwned is find for a subject. One in the default context also stands for its namesakes: see FindID.
+func (r *retired) findOwned(key contextID, subject string) []*Version {
+	if found := r.find(key, subject); found != nil || key.context != defaultContext {
+		return found
+	}
+	for _, other := range r.order {
+		if other.id != key.id {
+			continue
+		}
+		if found := r.find(other, subject); found != nil {
+			return found
+		}
 	}
 	return nil
 }
 
 // findRetiredSubject returns the version that a reference of a retired schema stands for, or nil.
 func (s *State) findRetiredSubject(subject string, number int32) *Version {
-	digits, ok := strings.CutPrefix(subject, retiredPrefix)
+	digits, ok := strings.CutPrefix(NameInContext(subject), retiredPrefix)
 	if !ok || !s.retired.isShown || number != 1 {
 		return nil
 	}
@@ -100,7 +137,7 @@ func (s *State) findRetiredSubject(subject string, number int32) *Version {
 	if err != nil {
 		return nil
 	}
-	found, err := s.FindID(int32(id), "")
+	found, err := s.FindID(int32(id), contextPrefix(subject))
 	if err != nil {
 		return nil
 	}

@@ -51,6 +51,34 @@ func TestRetiredSchemas(t *testing.T) {
 	}
 }
 
+func TestRetiredSchemasOfAContext(t *testing.T) {
+	s := newWords()
+	s.ShowRetired()
+	registerVersion(t, s, Version{Subject: "stock", Text: "shelf"})
+	registerVersion(t, s, Version{Subject: "price", Text: "cents"})
+	registerVersion(t, s, Version{Subject: ":.team:address", Text: "street"})
+	old := registerVersion(t, s, Version{Subject: ":.team:order", Text: "item",
+		References: []Reference{{"street", "address", 1}, {"shelf", ":.:stock", 1}}})
+	s = NewAfter(NewAfter(s))
+	if got := s.Contexts(); len(got) != 1 || len(s.FindGUID(old.GUID())) != 1 {
+		t.Errorf("want only the default context, not %q, and the schema under its GUID", got)
+	}
+	for subject, want := range map[string]string{":.team:order": "item", ":.team:": "item", "order": "item", "price": "cents", "": "cents"} {
+		found, err := s.FindID(old.ID, subject)
+		if err != nil || found[0].Text != want {
+			t.Fatalf("subject %q: got %v, %v", subject, found, err)
+		}
+		for _, ref := range found[0].References {
+			if v, err := s.FindVersion(QualifyLike(ref.Subject, found[0].Subject), ref.Version, OnlyActive); err != nil || v.Text != ref.Name {
+				t.Errorf("the reference %v leads to %v, %v", ref, v, err)
+			}
+		}
+	}
+	if v := registerVersion(t, s, Version{Subject: ":.team:order", Text: "refund"}); v.ID <= old.ID {
+		t.Errorf("the id %d is reused", v.ID)
+	}
+}
+
 func TestRetiredSchemasAreBounded(t *testing.T) {
 	s := newWords()
 	s.ShowRetired()
@@ -59,7 +87,11 @@ func TestRetiredSchemasAreBounded(t *testing.T) {
 		s.addVersion(&Version{Subject: "s", Number: 1, ID: id + 1, Text: text})
 		s = NewAfter(s)
 	}
-	if want := []int32{2, 3, 4, 5, 6, 7, 8}; !slices.Equal(s.retired.order, want) || len(s.retired.byID) != len(want) {
+	var want []contextID
+	for id := range int32(7) {
+		want = append(want, contextID{defaultContext, id + 2})
+	}
+	if !slices.Equal(s.retired.order, want) || len(s.retired.byID) != len(want) {
 		t.Errorf("the retired ids are %v, want %v", s.retired.order, want)
 	}
 }

@@ -41,9 +41,9 @@ func New(formats map[schema.Type]schema.Format) *State {
 	}
 }
 
-// NewAfter returns a state without schemas that takes the place of an earlier one. In the default
-// context, it does not give the ids of the earlier state to other schemas, because clients remember
-// ids for as long as they run. See also ShowRetired. The earlier state must not be used any more.
+// NewAfter returns a state without schemas that takes the place of an earlier one. It does not give
+// the ids of the earlier state to other schemas, because clients remember ids for as long as they
+// run. See also ShowRetired. The earlier state must not be used any more.
 func NewAfter(before *State) *State {
 	s := New(before.formats)
 	s.retired, s.skip = before.retire(), before.skip
@@ -52,6 +52,9 @@ func NewAfter(before *State) *State {
 		s.Identities.Clear()
 	}
 	s.contexts.findOrAdd(defaultContext).highestID = before.HighestID("")
+	for _, c := range before.contexts {
+		s.SkipIDs(c.highestID)
+	}
 	return s
 }
 
