@@ -31,6 +31,7 @@ const ResetConfig int8 = 104
 
 const (
 	resetsKey  = "resets"  // of the cluster: a resetState
+	schemasKey = "schemas" // of the cluster: see HighestRemovedSchemaID
 	removedKey = "removed" // of a topic name: a removedTopic
 	tieredKey  = "tiered"  // of a topic name: the id of the existing topic, once it has used tiered storage
 )
@@ -74,6 +75,12 @@ func (m *configTable) EpochFloor() int32 {
 		return s.leaderEpoch
 	}
 	return 0
+}
+
+// HighestRemovedSchemaID returns the highest ResetRequest.HighestSchemaID so far.
+func (m *configTable) HighestRemovedSchemaID() int32 {
+	id, _ := strconv.ParseInt(m.Config(ResetConfig, "")[schemasKey], 10, 32) // 0 if there is none
+	return int32(id)
 }
 
 // removedTopic is what a new topic takes from the earlier topics of its name.

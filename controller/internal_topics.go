@@ -4,6 +4,7 @@ import (
 	"maps"
 	"slices"
 
+	"weir/config"
 	"weir/internal/balance"
 )
 
@@ -54,6 +55,18 @@ var internalNames = slices.Sorted(maps.Keys(InternalTopics))
 // SmallMinISR is min.insync.replicas of an internal topic that has fewer replicas than configured.
 // The configured value could be more than the topic has replicas.
 const SmallMinISR = "1"
+
+// Configs returns the configs of a new topic. A small one has fewer replicas than configured.
+func (t InternalTopic) Configs(s *config.Static, isSmall bool) map[string]string {
+	configs := maps.Clone(t.Fixed)
+	for name, setting := range t.From {
+		configs[name] = s.String(setting)
+		if isSmall && name == minISRSetting && !s.IsSet(setting) {
+			configs[name] = SmallMinISR
+		}
+	}
+	return configs
+}
 
 // followsCluster reports whether a topic is an internal one whose replication factor is not set
 // explicitly. A small cluster creates it with one replica on each broker. It then grows with the

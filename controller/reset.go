@@ -25,8 +25,12 @@ type ResetRequest struct {
 	// Coordinators removes the topics of the group and the transaction coordinator too. Otherwise
 	// these topics stay, and the coordinators have to remove their state.
 	Coordinators bool
-	// OnlyBrokerConfigs restores the dynamic configs of brokers, and changes nothing else.
+	// OnlyBrokerConfigs prepares a reset. It restores the configs that the coordinators depend on,
+	// which are those of the brokers and of their internal topics, and removes nothing.
 	OnlyBrokerConfigs bool
+	// HighestSchemaID is the highest id in the schema registry's topic. It is stored with
+	// OnlyBrokerConfigs, so that it is durable before the topic is removed.
+	HighestSchemaID int32
 }
 
 // ResetResponse is the response to a ResetRequest.
@@ -41,9 +45,13 @@ type ResetResponse struct {
 func (c *Controller) resetCluster(in Input, request *ResetRequest) (kmsg.Response, []Record) {
 	r := &ResetResponse{}
 	if request.OnlyBrokerConfigs {
-		return r, slices.DeleteFunc(c.resetConfigs(in.Image, request.Formatted), func(rec Record) bool {
+		records := slices.DeleteFunc(c.resetConfigs(in.Image, request.Formatted), func(rec Record) bool {
 			return rec.(*ConfigRecord).ResourceType != BrokerConfig
 		})
+		if id := request.HighestSchemaID; id > in.Image.HighestRemovedSchemaID() {
+			records = append(records, &ConfigRecord{ResetConfig, "", schemasKey, new(decimal(id))})
+		}
+		return r, append(records, c.resetInternalConfigs(in.Image)...)
 	}
 	records := c.resetRecords(in.Image, request.Formatted)
 	var removed []*Topic
@@ -145,6 +153,30 @@ func (c *Controller) resetConfigs(m *Image, formatted []Record) []Record {
 					Name:         key,
 					Value:        &value,
 				})
+			}
+		}
+	}
+	return records
+}
+
+// resetInternalConfigs returns the records that give the internal topics, which a reset keeps, the
+// configs of new ones.
+func (c *Controller) resetInternalConfigs(m *Image) (records []Record) {
+	for _, name := range internalNames {
+		t, kind := m.Topic(name), InternalTopics[name]
+		if t == nil {
+			continue
+		}
+		isSmall := c.followsCluster(name) && t.smallestFactor() < c.cfg.Static.Int(kind.Replicas)
+		have, want := m.Config(TopicConfig, name), kind.Configs(c.cfg.Static, isSmall)
+		for _, key := range slices.Sorted(maps.Keys(have)) {
+			if _, ok := want[key]; !ok {
+				records = append(records, &ConfigRecord{TopicConfig, name, key, nil})
+			}
+		}
+		for _, key := range slices.Sorted(maps.Keys(want)) {
+			if have[key] != want[key] {
+				records = append(records, &ConfigRecord{TopicConfig, name, key, new(want[key])})
 			}
 		}
 	}

@@ -19,6 +19,8 @@ type RegistryReport struct {
 	Broker int32 `json:"broker"`
 	// IsUnused means that Topic does not exist. A request for a schema would create it.
 	IsUnused bool `json:"unused,omitempty"`
+	// HighestRemovedID is the highest schema id that a reset has removed. Clients may still cache it.
+	HighestRemovedID int32 `json:"highestRemovedId,omitempty"`
 }
 
 // RegistryListener is an address of a broker's schema registry.

@@ -76,6 +76,7 @@ func describeCluster(s *Server, c *Call, q *kmsg.DescribeClusterRequest) (Respon
 	if tagged.Has(&q.UnknownTags, protocol.RegistryTag) {
 		report := s.Registry
 		report.Broker, report.IsUnused = s.NodeID, report.Topic != "" && s.Image().Topic(report.Topic) == nil
+		report.HighestRemovedID = s.Image().HighestRemovedSchemaID()
 		tagged.SetJSON(&resp.UnknownTags, protocol.RegistryTag, report)
 	}
 	known := s.listedNodes(s.Image(), c.Session.ListenerName, q.IncludeFencedBrokers)

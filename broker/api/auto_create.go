@@ -136,22 +136,8 @@ func (s *Server) defaultTopic(name string) kmsg.CreateTopicsRequestTopic {
 		t.ReplicationFactor = brokers
 		small = true
 	}
-	set := func(name, value string) {
-		c := kmsg.NewCreateTopicsRequestTopicConfig()
-		c.Name = name
-		c.Value = &value
-		t.Configs = append(t.Configs, c)
-	}
-	for name, value := range kind.Fixed {
-		set(name, value)
-	}
-	for name, setting := range kind.From {
-		value := s.Config.String(setting)
-		if small && name == "min.insync.replicas" && !s.Config.IsSet(setting) {
-			set(name, controller.SmallMinISR)
-		} else {
-			set(name, value)
-		}
+	for name, value := range kind.Configs(s.Config, small) {
+		t.Configs = append(t.Configs, kmsg.CreateTopicsRequestTopicConfig{Name: name, Value: &value})
 	}
 	return t
 }

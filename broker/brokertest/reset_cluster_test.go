@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"weir/broker"
 	"weir/internal/testwait"
 )
 
@@ -80,4 +81,40 @@ func TestResetAfterAConfigThatBlocksTheCoordinators(t *testing.T) {
 		t.Fatal(altered, err)
 	}
 	Reset(t, b)
+}
+
+func TestResetRestoresTheConfigsOfInternalTopics(t *testing.T) {
+	t.Parallel()
+	b, ctx := Start(t), testwait.Context(t)
+	producer := client(t, b, kgo.TransactionalID("open"), kgo.AllowAutoTopicCreation())
+	admin, topics := kadm.NewClient(producer), []string{"__consumer_offsets", "__transaction_state"}
+	if err := producer.BeginTransaction(); err != nil {
+		t.Fatal(err)
+	}
+	write(t, producer, "a", "v")
+	joinAs(dialPlain(t, b), "consumer", "g", "m")
+	describe := func() (all []string) {
+		described, err := admin.DescribeTopicConfigs(ctx, topics...)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, topic := range described {
+			for _, c := range topic.Configs {
+				all = append(all, fmt.Sprint(topic.Name, " ", c.Key, "=", c.MaybeValue(), " ", c.Source))
+			}
+		}
+		return slices.Sorted(slices.Values(all))
+	}
+	want := describe()
+	altered, err := admin.AlterTopicConfigs(ctx, []kadm.AlterConfig{
+		{Name: "max.message.bytes", Value: new("20")}, {Name: "min.insync.replicas", Value: new("2")},
+		{Name: "segment.bytes", Op: kadm.DeleteConfig},
+	}, topics...)
+	if err != nil || altered[0].Err != nil || altered[1].Err != nil {
+		t.Fatal(altered, err)
+	}
+	ResetWith(t, b, broker.ResetOptions{AllMembers: true})
+	if got := describe(); !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
 }

@@ -103,6 +103,23 @@ func TestReset(t *testing.T) {
 	}
 }
 
+// The registry that knew the ids has ended before the reset.
+func TestIDsAfterAResetAndARestart(t *testing.T) {
+	data := brokertest.Set("log.dirs", t.TempDir())
+	for round, subject := range []string{"a", ":.team:a", "a"} {
+		b := brokertest.Start(t, data, brokertest.Set("group.initial.rebalance.delay.ms", "0"))
+		t.Run(subject, func(t *testing.T) {
+			if id := startNode(t, b.Addr()).store.register(t, subject, `"int"`); id != int32(round+1) {
+				t.Errorf("the id is %d after %d resets", id, round)
+			}
+		})
+		brokertest.Reset(t, b)
+		if err := b.Close(); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
 // cut is a filter that can pretend once that the topic was cut off after its first schema.
 type cut struct{ due, asked atomic.Bool }
 

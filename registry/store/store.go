@@ -294,7 +294,7 @@ func (s *Store) takeOver(ctx context.Context, term int) error {
 	if err := s.awaitEnd(ctx); err != nil {
 		return err
 	}
-	recovery, err := lastRecovery(ctx, s.client)
+	recovery, removed, err := findLostIDs(ctx, s.client)
 	if err != nil {
 		return fmt.Errorf("find the cluster's last recovery: %w", err)
 	}
@@ -302,9 +302,10 @@ func (s *Store) takeOver(ctx context.Context, term int) error {
 	if err != nil {
 		return err
 	}
-	s.mu.RLock()
+	s.mu.Lock()
+	s.state.SkipIDs(removed)
 	begin, err := s.state.FirstCheckpoint(w.Writer, recovery)
-	s.mu.RUnlock()
+	s.mu.Unlock()
 	if err != nil {
 		s.Log.Warn("the schema registry cannot skip ids after the cluster's recovery, so lost ids may be reused", "error", err.Error())
 	}

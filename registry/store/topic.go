@@ -50,26 +50,32 @@ func prepareTopic(ctx context.Context, c *Config) (clusterID string, err error) 
 	return metadata.Cluster, checkPolicy(ctx, admin, c.Topic)
 }
 
-// lastRecovery returns the zero value if the cluster is not Weir, or has never been recovered.
-func lastRecovery(ctx context.Context, client *kgo.Client) (last protocol.LastRecovery, err error) {
+// findLostIDs returns the cluster's last recovery, and the highest id that its resets have removed. They are zero if the
+// cluster is not Weir, or has had none.
+func findLostIDs(ctx context.Context, client *kgo.Client) (last protocol.LastRecovery, removed int32, err error) {
 	q := kmsg.NewPtrDescribeClusterRequest()
 	versions, err := kmsg.NewPtrApiVersionsRequest().RequestWith(ctx, client)
 	if err == nil {
 		err = kerr.ErrorForCode(versions.ErrorCode)
 	}
 	if err != nil || !kversion.FromApiVersionsResponse(versions).HasKey(q.Key()) {
-		return last, err
+		return last, 0, err
 	}
 	q.UnknownTags.Set(protocol.RecoveryTag, nil)
+	q.UnknownTags.Set(protocol.RegistryTag, nil)
 	resp, err := q.RequestWith(ctx, client)
 	if err != nil {
-		return last, err
+		return last, 0, err
+	}
+	// A proxy empties the report.
+	if report, _ := tagged.JSON[protocol.RegistryReport](&resp.UnknownTags, protocol.RegistryTag); report != nil {
+		removed = report.HighestRemovedID
 	}
 	found, err := tagged.JSON[protocol.LastRecovery](&resp.UnknownTags, protocol.RecoveryTag)
 	if found == nil {
-		return last, cmp.Or(err, kerr.ErrorForCode(resp.ErrorCode))
+		return last, removed, cmp.Or(err, kerr.ErrorForCode(resp.ErrorCode))
 	}
-	return *found, nil
+	return *found, removed, nil
 }
 
 func createTopic(ctx context.Context, admin *kadm.Client, name string, replicas int16) error {

@@ -32,7 +32,8 @@ func (n *Node) Reset(ctx context.Context, allMembers bool) error {
 		return fmt.Errorf("reset: %w", err)
 	}
 	// A config such as message.max.bytes can keep the coordinators from aborting transactions.
-	if _, err := n.resetMetadata(ctx, all, &controller.ResetRequest{OnlyBrokerConfigs: true}); err != nil {
+	prepare := &controller.ResetRequest{OnlyBrokerConfigs: true, HighestSchemaID: n.highestSchemaID(all)}
+	if _, err := n.resetMetadata(ctx, all, prepare); err != nil {
 		return fmt.Errorf("reset: broker configs: %w", err)
 	}
 	for _, x := range all {

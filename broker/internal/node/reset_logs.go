@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"iter"
 	"sync"
@@ -8,6 +9,8 @@ import (
 	"weir/broker/partition"
 	"weir/broker/stale"
 	"weir/controller"
+	"weir/protocol/record"
+	"weir/registry/state"
 )
 
 // describeSurvivors adds the members of the broker's groups, including those that may still reconnect, and their assignments.
@@ -74,4 +77,30 @@ func (n *Node) describeNewLogs(r *stale.Reset) *stale.Reset {
 		r.Logs[name] = l
 	}
 	return r
+}
+
+// highestSchemaID returns the highest id in the schema registry's topic, or 0. The registry cannot
+// tell: it may not have read the topic since the process started.
+func (n *Node) highestSchemaID(all []*Node) (highest int32) {
+	t := n.cluster.raft.Image().Topic(cmp.Or(n.cfg.SchemaRegistryReport.Topic, "_schemas"))
+	if t == nil {
+		return 0
+	}
+	const readBytes = 1 << 20
+	id := partition.ID{Topic: t.ID}
+	for _, x := range all { // only the leader returns records
+		next, _, _, _ := x.storage.replicas.Bounds(id)
+		for from := int64(-1); from < next; {
+			from = next
+			x.storage.replicas.Peek(id, from, readBytes, partition.ReadToEnd, func(b record.Batch) bool {
+				next = b.NextOffset()
+				_ = record.Records(b, func(r *record.Record) bool { // the registry gets no ids from a damaged batch either
+					highest = max(highest, state.HighestIDIn(r.Value))
+					return true
+				})
+				return true
+			})
+		}
+	}
+	return highest
 }
