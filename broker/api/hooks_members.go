@@ -1,9 +1,12 @@
 package api
 
 import (
+	"time"
+
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/broker/fault"
+	"weir/broker/stale"
 	"weir/security/acl"
 )
 
@@ -38,15 +41,44 @@ func (s *Server) onMember(c *Call, group, member string, joins bool) {
 	}
 	if h.tracked != nil {
 		s.Stale.Member(h.tracked, group, member, joins, c.Received)
+		h.trackSession(c, group, member)
 	}
 	s.noteSubscription(c, group, member, joins)
 }
 
+// trackSession tells the tracker how long a member that loses its connections may return.
+func (h hooks) trackSession(c *Call, group, member string) {
+	var epoch int32
+	// Only a JoinGroup has the timeout. A group's config can raise that of the other protocols to their maximum.
+	limit := "group.consumer.max.session.timeout.ms"
+	switch q := c.Body.(type) {
+	case *kmsg.JoinGroupRequest:
+		h.s.Stale.SessionTimeout(h.tracked, time.Duration(q.SessionTimeoutMillis)*time.Millisecond)
+		return
+	case *kmsg.ConsumerGroupHeartbeatRequest:
+		epoch = q.MemberEpoch
+	case *kmsg.ShareGroupHeartbeatRequest:
+		epoch, limit = q.MemberEpoch, "group.share.max.session.timeout.ms"
+	case *kmsg.StreamsGroupHeartbeatRequest:
+		epoch, limit = q.MemberEpoch, "group.streams.max.session.timeout.ms"
+	}
+	h.s.Stale.SessionTimeout(h.tracked, time.Duration(h.s.Config.Int(limit))*time.Millisecond)
+	if epoch < 0 {
+		h.s.Stale.Left(group, member)
+	}
+}
+
 // onLeaveGroup reports the members that leave a classic group.
 func (s *Server) onLeaveGroup(c *Call, q *kmsg.LeaveGroupRequest) {
-	s.noteSubscription(c, q.Group, q.MemberID, false)
+	leave := func(member string) {
+		if s.Stale.IsEnabled() {
+			s.Stale.Left(q.Group, member)
+		}
+		s.noteSubscription(c, q.Group, member, false)
+	}
+	leave(q.MemberID)
 	for _, m := range q.Members {
-		s.noteSubscription(c, q.Group, m.MemberID, false)
+		leave(m.MemberID)
 	}
 }
 
@@ -91,3 +123,7 @@ func (s *Server) noteSubscription(c *Call, group, member string, joins bool) {
 	}
 	s.Faults.Subscriptions.NoteMember(c.Session.subscriber(), r)
 }
+
+// SkippedByReset returns the partitions in which a group has committed records that it never received because of
+// the last reset: see stale.Tracker.Skipped.
+func (s *Server) SkippedByReset(group string) []stale.Skip { return s.Stale.Skipped(group) }

@@ -64,6 +64,36 @@ func TestResetOfAReconnectingMember(t *testing.T) {
 	}
 }
 
+// The reset removes a member that has lost its connections in a way that the broker knows nothing about.
+func TestResetOfADisconnectedMember(t *testing.T) {
+	t.Parallel()
+	for _, kind := range []string{"classic", "consumer"} {
+		b := Start(t, longSessions...)
+		connect := func() *fetcherByID {
+			Control(t, b).Produce("a", NewRecord{})
+			c := &fetcherByID{plainConn: dialPlain(t, b)}
+			c.lookUp("a")
+			c.epoch = -1
+			return c
+		}
+		c, observer := connect(), dialPlain(t, b)
+		joinAs(c.plainConn, kind, "g", "m")
+		c.call(&kmsg.OffsetFetchRequest{Version: 5, Group: "g", Topics: []kmsg.OffsetFetchRequestTopic{{Topic: "a", Partitions: []int32{0}}}})
+		if got := c.fetch(0); got != protocol.None {
+			t.Fatal(got)
+		}
+		c.hangUp()
+		testwait.Condition(t, "a reset removes the member", func() bool {
+			Reset(t, b)
+			return len(observer.groups()) == 0
+		})
+		Reset(t, b)
+		if got := connect().fetch(1); got != protocol.OffsetOutOfRange {
+			t.Errorf("%s: got %v at the old offset", kind, got)
+		}
+	}
+}
+
 // A Fetch at offset 0 without a leader epoch is also valid in the new log, but watches the old one.
 func TestResetEndsAWaitingFetch(t *testing.T) {
 	fixtures := Fixtures(folder(t, "topics.jsonl", `{"topic":"a"}`))

@@ -30,10 +30,10 @@ func (t *Tracker) Leads(c *Conn, group, id string, topics []string) {
 	a := t.assignments[groupOf(group)]
 	if a == nil {
 		a = &assignment{}
-		put(&t.assignments, groupOf(group), a)
+		putWithin(t.limit(), &t.assignments, groupOf(group), a)
 	}
 	a.leader, a.conn, a.topics, a.partitions = memberOf(group, id), c, topics, nil
-	if since, ok := t.memberSince[c.client]; ok && since < t.Generation() { // a removed member joins with a new id
+	if t.wasMember(c.client) { // a removed member joins with a new id
 		a.isOld = true
 	}
 }
@@ -118,7 +118,7 @@ type Assignment struct {
 func (t *Tracker) markAssignments(stable []Assignment) {
 	for _, x := range stable {
 		if t.assignments[groupOf(x.Group)] == nil {
-			put(&t.assignments, groupOf(x.Group), &assignment{leader: memberOf(x.Group, x.Leader), topics: x.Topics, partitions: x.Partitions})
+			putWithin(t.limit(), &t.assignments, groupOf(x.Group), &assignment{leader: memberOf(x.Group, x.Leader), topics: x.Topics, partitions: x.Partitions})
 		}
 	}
 	maps.DeleteFunc(t.assignments, func(_ group, a *assignment) bool {

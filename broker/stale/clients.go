@@ -26,7 +26,7 @@ func (t *Tracker) openConns(client string) iter.Seq[*Conn] {
 func (t *Tracker) Faulted(client string, mayPreventLeaving bool, now time.Time) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	put(&t.faults, client, faulted{now, mayPreventLeaving})
+	putWithin(t.limit(), &t.faults, client, faulted{now, mayPreventLeaving})
 }
 
 // IsReconnecting reports whether a member without a connection may still be running, because a fault has hit
@@ -35,7 +35,7 @@ func (t *Tracker) Faulted(client string, mayPreventLeaving bool, now time.Time) 
 func (t *Tracker) IsReconnecting(group, id string, since time.Time) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	client, isKnown := t.clientOf[memberOf(group, id)]
+	client, isKnown := t.clientOf(memberOf(group, id))
 	return isKnown && t.isReconnecting(client, since)
 }
 

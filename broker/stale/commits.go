@@ -35,6 +35,8 @@ type lastCommit struct {
 	doubts  int
 	existed int64 // the generation in which it last committed the partition while that existed
 	at      time.Time
+	group   group
+	client  string
 }
 
 // Commit is the commit of one partition.
@@ -47,25 +49,11 @@ type Commit struct {
 	At        time.Time
 }
 
-// Member records that a group member uses a connection, and whether it joins the group.
-func (t *Tracker) Member(c *Conn, group, id string, joins bool, now time.Time) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	c.member = memberOf(group, id)
-	put(&t.clientOf, c.member, c.client)
-	if _, ok := t.memberSince[c.client]; !ok {
-		put(&t.memberSince, c.client, t.Generation())
-	}
-	if joins {
-		c.joined = now
-	}
-}
-
 // startAt records that a member has asked for its group's offset, as it does when it gets a partition.
 func (t *Tracker) startAt(key committer, offset int64) {
 	last := t.commits[key]
 	last.stored, last.offset, last.doubts = t.Generation(), max(offset, 0), 0
-	put(&t.commits, key, last)
+	putWithin(t.limit(), &t.commits, key, last)
 }
 
 // Committed records the offset of a group that a client has asked for.
@@ -109,10 +97,13 @@ func (t *Tracker) Commit(c *Conn, x Commit) Evidence {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	key := committer{memberOf(x.Group, x.Member), x.Partition}
+	if x.Member != "" {
+		t.noteReturn(c, x.Group, key.member)
+	}
 	last, hasCommitted := t.commits[key]
 	evidence := t.judge(c, x, &last)
 	if evidence == None && x.IsMissing && x.Member != "" {
-		put(&t.retrying, key.member, x.At)
+		putWithin(t.limit(), &t.retrying, key.member, x.At)
 	}
 	if evidence == None {
 		last.repeats = last.repeats || hasCommitted && last.stored == t.Generation() && last.offset == x.Offset
@@ -124,8 +115,8 @@ func (t *Tracker) Commit(c *Conn, x Commit) Evidence {
 			r.commit(c, groupOf(x.Group), x.Offset)
 		}
 	}
-	last.offset, last.at = x.Offset, x.At
-	put(&t.commits, key, last)
+	last.offset, last.at, last.group, last.client = x.Offset, x.At, groupOf(x.Group), c.client
+	putWithin(t.limit(), &t.commits, key, last)
 	return evidence
 }
 
@@ -156,7 +147,7 @@ func (t *Tracker) judge(c *Conn, x Commit, last *lastCommit) Evidence {
 	case !t.hadEpochZero: // 0 is also what programs send that set no epoch
 		x.Epoch = -1
 	}
-	client, isKnown := t.clientOf[m] // a transaction's commit comes from the producer
+	client, isKnown := t.clientOf(m) // a transaction's commit comes from the producer
 	if !isKnown {
 		client = c.client
 	}
@@ -170,7 +161,8 @@ func (t *Tracker) judge(c *Conn, x Commit, last *lastCommit) Evidence {
 // findOldConsumer returns the evidence that a commit's sender used the group before the reset. Any other
 // sender may be an administrator, who can commit anything.
 func (t *Tracker) findOldConsumer(c *Conn, x Commit, r *reader) Evidence {
-	if t.survivors[memberOf(x.Group, x.Member)] {
+	// aiokafka commits without a member id when it learns that it was removed.
+	if t.survivors[memberOf(x.Group, x.Member)] || x.Member == "" && c.returned == groupOf(x.Group) {
 		return OldMember
 	}
 	if x.Member == "" && r.groups[x.Group] { // a transaction of a client that sends no member id

@@ -111,6 +111,7 @@ func (t *Tracker) Fetch(c *Conn, id Partition, offset int64, now time.Time) (isS
 	p.setStale(false)
 	p.low, p.high, p.told, p.rejected = offset, offset, time.Time{}, time.Time{}
 	if h != nil {
+		t.noteStart(c, h, offset, isNew)
 		h.deliver(c.client, offset)
 		if r := h.reader(c.client); p.fetched != t.Generation() && len(r.current) < maxReaders {
 			r.current = append(r.current, p)

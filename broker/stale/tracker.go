@@ -1,12 +1,14 @@
 package stale
 
 import (
+	"cmp"
 	"sync"
 	"sync/atomic"
 	"time"
 )
 
-// maxEntries limits each table. A full one forgets, which only lets stale offsets pass.
+// maxEntries limits each table, and a memory limit lowers that. A full table forgets, which only lets stale
+// offsets pass.
 const maxEntries = 100_000
 
 // Partition is identified by name, because a reset can change a topic's id.
@@ -45,14 +47,17 @@ type Tracker struct {
 	generation atomic.Int64 // increases when a reset begins and ends, so it is odd during one
 
 	mu          sync.Mutex
+	maxEntries  int                // 0 without a memory limit
 	conns       map[*Conn]bool     // that have positions
 	open        map[*Conn]bool     // all that are identified
 	faults      map[string]faulted // by client id
-	closed      int                // positions of the closed ones
+	closed      []*Conn            // those of conns, oldest first
+	closedSize  int                // their positions
 	logs        map[Partition]*history
-	survivors   map[member]bool // of the last reset
-	clientOf    map[member]string
-	memberSince map[string]int64 // the generation in which a client id was first a member
+	survivors   map[member]bool      // of the last reset
+	returned    map[groupClient]bool // since the last reset, which had removed them
+	sessions    map[member]*session
+	memberships map[string]membership // by client id
 	commits     map[committer]lastCommit
 	recent      map[readerKey]*recent
 	assignments map[group]*assignment
@@ -75,11 +80,13 @@ type reader struct {
 	current   []*position // in the new log
 	delivered int64
 	lookedUp  int64 // the last offset that a lookup has returned
+	gap       int64 // an unexplained start in the new log, or 0: see Skipped
 
 	// At the reset:
 	unfetched int64           // a group's offset that a member had just asked for, or 0
 	open      int             // connections with a position
 	groups    map[string]bool // in which a member read the partition
+	absent    int64           // a disconnected member may return to the positions from before this generation
 }
 
 func (r *reader) isReconnecting() bool { return r.open < len(r.groups) }
@@ -93,12 +100,25 @@ func (h *history) reader(client string) *reader {
 	return r
 }
 
-func put[K comparable, V any](m *map[K]V, key K, value V) {
-	if *m == nil || len(*m) >= maxEntries {
+func put[K comparable, V any](m *map[K]V, key K, value V) { putWithin(maxEntries, m, key, value) }
+
+// putWithin is put for the tables that grow with the clients that have ended.
+func putWithin[K comparable, V any](limit int, m *map[K]V, key K, value V) {
+	if *m == nil || len(*m) >= limit {
 		*m = map[K]V{}
 	}
 	(*m)[key] = value
 }
+
+// LimitMemory keeps the tables within about an eighth of so many bytes.
+func (t *Tracker) LimitMemory(bytes int) {
+	const entryBytes, minEntries = 1 << 10, 4096 // for an entry in each table
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.maxEntries = min(max(bytes/8/entryBytes, minEntries), maxEntries)
+}
+
+func (t *Tracker) limit() int { return cmp.Or(t.maxEntries, maxEntries) }
 
 // Conn is the state of a connection. The zero value is ready to use.
 type Conn struct {
@@ -113,8 +133,10 @@ type Conn struct {
 	broker                       int32
 	peer                         interface{ HasClosed() bool } // may be nil
 	member                       member                        // the last one that has used it, or 0
+	returned                     group                         // of the removed member that has used it, until it joins again
 	joined                       time.Time                     // when that member last joined
 	isKnown, isClosed, hasListed bool
+	closedSize                   int   // its part of Tracker.closedSize
 	since                        int64 // the generation of its first request
 	positions                    map[Partition]*position
 }
@@ -163,8 +185,20 @@ func (t *Tracker) Closed(c *Conn) {
 	defer t.mu.Unlock()
 	c.isClosed, c.peer = true, nil
 	delete(t.open, c)
-	if t.closed += len(c.positions); len(c.positions) == 0 || t.closed > maxEntries/10 {
+	t.keepClosed(c)
+}
+
+// keepClosed keeps the positions of a closed connection, at the expense of the oldest ones.
+func (t *Tracker) keepClosed(c *Conn) {
+	if c.closedSize = len(c.positions); c.closedSize == 0 {
 		delete(t.conns, c)
+		return
+	}
+	t.closed, t.closedSize = append(t.closed, c), t.closedSize+c.closedSize
+	for len(t.closed) > 1 && t.closedSize > t.limit()/10 {
+		oldest := t.closed[0]
+		delete(t.conns, oldest)
+		t.closed[0], t.closed, t.closedSize = nil, t.closed[1:], t.closedSize-oldest.closedSize
 	}
 }
 
@@ -201,6 +235,7 @@ func (t *Tracker) End(r *Reset) {
 		}
 	}
 	t.countConsumers(r.Members)
+	t.awaitAbsent(r.At)
 	t.markPositions(r)
 	for key, x := range t.recent {
 		for _, a := range x.asked {
@@ -211,6 +246,7 @@ func (t *Tracker) End(r *Reset) {
 		x.asked = nil
 	}
 	t.markAssignments(r.Assignments)
+	t.forgetEnded(r)
 }
 
 // extend returns the history of a partition, one of whose old logs has reached an offset.
@@ -231,7 +267,8 @@ func (t *Tracker) countConsumers(members []Member) {
 	for _, m := range members {
 		key := memberOf(m.Group, m.ID)
 		t.survivors[key] = true
-		byClient[t.clientOf[key]] = append(byClient[t.clientOf[key]], m)
+		client, _ := t.clientOf(key)
+		byClient[client] = append(byClient[client], m)
 	}
 	for c := range t.conns {
 		isOpen := c.isOpen()
@@ -252,23 +289,29 @@ func (t *Tracker) countConsumers(members []Member) {
 // markPositions skips closed connections, unless a member that reads the partition has no open one, a fault
 // has hit their client, or their broker has stopped. Otherwise the next test's consumer would inherit the position of one that has ended.
 func (t *Tracker) markPositions(r *Reset) {
-	t.closed = 0
 	for c := range t.conns {
 		mayContinue := c.isOpen() || t.isReconnecting(c.client, r.FaultsSince)
 		for id, p := range c.positions {
-			if h := t.logs[id]; p.high > h.Unchanged && (p.awaitsConsumer(r.At) || mayContinue || h.reader(c.client).isReconnecting()) {
-				if !p.isStale {
-					p.before = oldUse{p.use, p.high}
-				}
-				h.markStale(p)
-			} else {
+			h := t.logs[id]
+			isExpected := p.awaitsConsumer(r.At) || mayContinue || h.reader(c.client).isReconnecting()
+			if p.high <= h.Unchanged || !isExpected && p.fetched >= h.reader(c.client).absent {
 				p.forget(id)
+				continue
 			}
+			if !isExpected { // a member that has crashed must not make an administrator's commit stale
+				p.before = oldUse{}
+			} else if !p.isStale {
+				p.before = oldUse{p.use, p.high}
+			}
+			h.markStale(p)
 		}
 		if len(c.positions) == 0 {
 			delete(t.conns, c)
-		} else if c.isClosed {
-			t.closed += len(c.positions)
 		}
+	}
+	closed := t.closed
+	t.closed, t.closedSize = nil, 0
+	for _, c := range closed {
+		t.keepClosed(c)
 	}
 }

@@ -2,15 +2,18 @@ package stale
 
 import (
 	"cmp"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
 	"time"
 )
 
-// play runs a story about one partition. A step is "reset", "pause", "delete" for its topic, or a connection, an
-// operation, numbers, and "!" if it must be found stale. A connection's name begins with its client id, and ends
-// with ' on the second broker. All members are in group g. Commits without a member are for the group "other".
+// play runs a story about one partition. A step is "reset", "pause", "delete" for its topic, "evict" for the
+// removal of all members, "skipped" to ask whether g has skipped records, or a connection, an operation and
+// numbers. It ends with "!" if it must be found stale. Sessions last three seconds. A connection's name begins with its client id, and ends
+// with ' on the second broker. All members are in group g. Commits without a member are for the group "other",
+// except those of "set".
 func play(t *testing.T, story string) {
 	var tracker Tracker
 	id, now, conns, members := Partition{"t", 0}, time.Unix(1e9, 0), map[string]*Conn{}, []Member{}
@@ -23,6 +26,16 @@ func play(t *testing.T, story string) {
 		}
 		if words[0] == "delete" {
 			logs = nil
+			continue
+		}
+		if words[0] == "evict" {
+			members = nil
+			continue
+		}
+		if words[0] == "skipped" {
+			if got := tracker.Skipped("g"); len(got) > 0 != strings.HasSuffix(step, "!") || tracker.Skipped("other") != nil {
+				t.Fatalf("%q: got %v", step, got)
+			}
 			continue
 		}
 		if words[0] == "reset" {
@@ -45,13 +58,18 @@ func play(t *testing.T, story string) {
 		case "join":
 			members = append(members, Member{"g", member})
 			tracker.Member(c, "g", member, true, now)
+			tracker.SessionTimeout(c, 3*time.Second)
+		case "heartbeat":
+			tracker.Member(c, "g", member, false, now)
+		case "leave":
+			tracker.Left("g", member)
 		case "fetch": // at an offset, and perhaps up to another one
 			if got = tracker.Fetch(c, id, n[0], now); !got && n[1] > 0 {
 				tracker.Deliver(c, id, n[1], tracker.Generation())
 			}
-		case "commit", "missing": // an offset, and perhaps its epoch
+		case "commit", "missing", "set": // an offset, and perhaps its epoch
 			group := "g"
-			if member == "" {
+			if member == "" && operation != "set" {
 				group = "other"
 			}
 			x := Commit{Group: group, Member: member, Partition: id, Offset: n[0], Epoch: int32(n[1]), IsMissing: operation == "missing", At: now}
@@ -83,7 +101,27 @@ func play(t *testing.T, story string) {
 func TestStories(t *testing.T) {
 	const member = "a0 join:m; a0 committed -1; a1 fetch 0 3; "
 	const manual = "a2 committed:other -1; a1 latest 0; a1 fetch 0 3; "
+	const cut = member + "a1 fetch 3; a0 close; a1 close; evict; reset; "
+	const expired, rejoins = cut + "pause; pause; reset; ", "a2 heartbeat:m; a2 join:n; a2 commit:n 6; "
 	for name, story := range map[string]string{
+		"removed member reconnects":       cut + "pause; reset; a2 fetch 3!",
+		"session has expired":             expired + "a2 fetch 3",
+		"member has left":                 member + "a0 leave:m; a0 close; a1 close; evict; reset; a2 fetch 3",
+		"successor of a removed member":   cut + "a2 join:n; a2 committed -1; a3 fetch 0 3; a3 fetch 3; a2 commit:n 3",
+		"namesake after a removed member": cut + "a2 fetch 0 5; a2 fetch 5; a2 close; reset; a3 fetch 5",
+		"administrator after a crash": "a0 join:m; a0 committed:other 0; a1 fetch 0 3; a2 latest 3; a0 close; a1 close; evict; reset; " +
+			"a2 commit 3",
+
+		"skips records":             expired + "a3 fetch 3 6; skipped; " + rejoins + "skipped!; reset; skipped",
+		"commits without its id":    cut + "a2 heartbeat:m; a3 set 3; a2 set 3!; reset; a4 commit:m 3; a4 set 3!",
+		"skips without its id":      expired + "a3 fetch 3 6; a2 commit:m 6; a2 set 6; skipped!; b1 set 6; skipped",
+		"reads the skipped records": expired + "a3 fetch 3 6; " + rejoins + "a3 fetch 0 6; skipped",
+		"returns to the latest":     expired + "a3 latest 3; a3 fetch 3 6; " + rejoins + "skipped",
+		"returns to a set offset":   expired + "a2 committed 3; a3 fetch 3 6; " + rejoins + "skipped",
+		"seeks after its rebalance": expired + rejoins + "a3 fetch 3 6; skipped",
+		"seeks in the new log":      expired + "a3 fetch 0 1; a3 fetch 3 6; " + rejoins + "skipped",
+		"new consumer seeks":        expired + "a3 fetch 3 6; a2 join:n; a2 commit:n 6; skipped",
+
 		"busy consumer":            "a1 fetch 0 3; reset; a1 fetch 3!; a1 fetch 3!; a1 fetch 0 5; a1 fetch 3",
 		"paused for two resets":    "a1 fetch 0 3; reset; reset; a1 fetch 2!",
 		"seek":                     "a1 fetch 0 3; a1 fetch 3; reset; a1 fetch 2",
@@ -192,6 +230,35 @@ func TestOffsetOfTheLongestOldLog(t *testing.T) {
 		if !tracker.Fetch(c, id, 7, time.Unix(1e9, 0)) {
 			t.Errorf("offset 7 is not stale after logs that ended at %v", ends)
 		}
+	}
+}
+
+func TestEndedClientsAreForgotten(t *testing.T) {
+	var tracker Tracker
+	tracker.LimitMemory(1 << 20)
+	id, now := Partition{"t", 0}, time.Unix(1e9, 0)
+	var last *Conn
+	for i := range 3 * tracker.limit() {
+		name := strconv.Itoa(i)
+		last = &Conn{}
+		tracker.Identify(last, []byte(name), 1, nil)
+		tracker.Member(last, name, "m", true, now)
+		tracker.Committed(last, name, id, -1, now)
+		tracker.Fetch(last, id, 3, now)
+		tracker.Commit(last, Commit{Group: name, Partition: id, Offset: 3})
+		tracker.Left(name, "m")
+		tracker.Closed(last)
+	}
+	sizes := func() []int {
+		return []int{len(tracker.conns), len(tracker.closed), len(tracker.sessions), len(tracker.memberships), len(tracker.commits), len(tracker.recent)}
+	}
+	if slices.Max(sizes()) > 4096 || !tracker.conns[last] {
+		t.Errorf("the tables have %v entries; the newest position is kept: %t", sizes(), tracker.conns[last])
+	}
+	tracker.Begin()
+	tracker.End(&Reset{At: now})
+	if slices.Max(sizes()) > 0 {
+		t.Errorf("after a reset, the tables have %v entries", sizes())
 	}
 }
 

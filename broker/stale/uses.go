@@ -65,7 +65,7 @@ func (t *Tracker) recentOf(c *Conn, id Partition) *recent {
 	r := t.recent[key]
 	if r == nil {
 		r = &recent{}
-		put(&t.recent, key, r)
+		putWithin(t.limit(), &t.recent, key, r)
 	}
 	return r
 }

@@ -110,6 +110,7 @@ func (sv *serving) newAPI() *api.Server {
 		sv.cfg.Rand(r[:])
 		return int32(binary.LittleEndian.Uint32(r[:]))
 	}
+	sv.cfg.Stale.LimitMemory(sv.budget.Limits.Shared())
 	s := &api.Server{
 		NodeID:     sv.nodeID,
 		Image:      sv.cluster.raft.Image,
