@@ -26,7 +26,7 @@ func (s *server) listContexts(q *request) (any, error) {
 // subject.
 func (q *request) visibleContexts(all *state.State) []string {
 	names := []string{state.ContextOf("")}
-	for _, subject := range all.Subjects(state.WithDeleted) {
+	for _, subject := range append(all.Subjects(state.WithDeleted), all.RetiredSubjects()...) {
 		if q.may(acl.Describe, subject) {
 			names = append(names, state.ContextOf(subject))
 		}

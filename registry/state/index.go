@@ -160,16 +160,15 @@ func (x *index) Subjects(selection Selection) []string {
 	return names
 }
 
-// Contexts returns the names of all contexts, sorted. The default context always exists.
+// Contexts returns the names of all contexts, sorted. The default context always exists. Those of
+// retired schemas count, because clients search the listed contexts for an id.
 func (x *index) Contexts() []string {
-	names := []string{defaultContext}
-	for name := range maps.Keys(x.contexts) {
-		if name != defaultContext {
-			names = append(names, name)
-		}
+	names := slices.AppendSeq([]string{defaultContext}, maps.Keys(x.contexts))
+	if x.retired.isShown {
+		names = slices.AppendSeq(names, maps.Keys(x.retired.sizes))
 	}
 	slices.Sort(names)
-	return names
+	return slices.Compact(names)
 }
 
 // HighestID returns the highest id of a subject's context.
@@ -184,7 +183,7 @@ func (x *index) HighestID(subject string) int32 {
 // FindGUID returns the versions that have a schema.
 func (x *index) FindGUID(id GUID) []*Version {
 	if earlier, ok := x.retired.byGUID[id]; ok && len(x.guids[id]) == 0 {
-		return x.retired.find(earlier, "")
+		return x.retired.find(earlier)
 	}
 	return x.guids[id]
 }

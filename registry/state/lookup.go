@@ -100,33 +100,25 @@ func (s *State) FindID(id int32, subject string) ([]*Version, error) {
 			names = s.Contexts()
 		}
 		for _, context := range names {
-			if found := s.contexts.findOwned(id, context, bare); found != nil {
+			found, full := s.versionsOf(contextID{context, id}), QualifySubject(context, bare)
+			if slices.ContainsFunc(found, func(v *Version) bool { return v.Subject == full }) {
 				return found, nil
 			}
 		}
-		if found := s.retired.findOwned(contextID{name, id}, bare); found != nil {
-			return found, nil
-		}
 	}
-	if found := s.retired.find(contextID{name, id}, ""); found != nil && (bare == "" || name == defaultContext) {
-		return found, nil
-	}
-	c := s.contexts[name]
-	if c == nil || len(c.versions[id]) == 0 || bare != "" && name != defaultContext {
+	found := s.versionsOf(contextID{name, id})
+	if len(found) == 0 || bare != "" && name != defaultContext {
 		return nil, newError(codeSchemaNotFound, "Schema %d not found", id)
 	}
-	return c.versions[id], nil
+	return found, nil
 }
 
-// findOwned returns the versions with an id if one of them belongs to a subject.
-func (all contexts) findOwned(id int32, context, subject string) []*Version {
-	c := all[context]
-	full := QualifySubject(context, subject)
-	if c == nil ||
-		!slices.ContainsFunc(c.versions[id], func(v *Version) bool { return v.Subject == full }) {
-		return nil
+// versionsOf returns the versions that have an id, or had it before a reset.
+func (x *index) versionsOf(key contextID) []*Version {
+	if c := x.contexts[key.context]; c != nil && len(c.versions[key.id]) > 0 {
+		return c.versions[key.id]
 	}
-	return c.versions[id]
+	return x.retired.find(key)
 }
 
 // FindReferences returns the ids of the schemas that refer to a version, in ascending order.

@@ -19,7 +19,8 @@ const maxRetiredBytes = 32 << 20
 type retired struct {
 	byID    map[contextID]*retiredSchema
 	byGUID  map[GUID]contextID
-	order   []contextID // the keys of byID, oldest first; may have ids that were revived
+	order   []contextID    // the keys of byID, oldest first; may have ids that were revived
+	sizes   map[string]int // the number of schemas by context
 	bytes   int
 	isShown bool
 }
@@ -31,9 +32,8 @@ type contextID struct {
 }
 
 type retiredSchema struct {
-	version  Version
-	subjects []string // that had it, without their context
-	guid     GUID     // as clients know it, with the original references
+	versions []*Version // deleted; their subjects select the context for a deserializer
+	guid     GUID       // as clients know it, with the original references
 	bytes    int
 }
 
@@ -41,12 +41,25 @@ type retiredSchema struct {
 // those that follow it.
 func (s *State) ShowRetired() { s.retired.isShown = true }
 
+// RetiredSubjects returns the subjects outside the default context that had the readable schemas of earlier states.
+func (s *State) RetiredSubjects() (names []string) {
+	for key := range s.retired.byID {
+		if key.context == defaultContext {
+			continue
+		}
+		for _, v := range s.retired.find(key) {
+			names = append(names, v.Subject)
+		}
+	}
+	return names
+}
+
 // retire returns the retired schemas of a state together with its current ones. The state must not
 // be used afterwards.
 func (s *State) retire() retired {
 	r := s.retired
 	if r.byID == nil {
-		r.byID, r.byGUID = map[contextID]*retiredSchema{}, map[GUID]contextID{}
+		r.byID, r.byGUID, r.sizes = map[contextID]*retiredSchema{}, map[GUID]contextID{}, map[string]int{}
 	}
 	r.order = slices.DeleteFunc(r.order, func(key contextID) bool { return r.byID[key] == nil })
 	for _, name := range slices.Sorted(maps.Keys(s.contexts)) {
@@ -56,6 +69,7 @@ func (s *State) retire() retired {
 			r.byID[key], r.byGUID[x.guid] = x, key
 			r.order = append(r.order, key)
 			r.bytes += x.bytes
+			r.sizes[name]++
 		}
 	}
 	for r.bytes > maxRetiredBytes {
@@ -67,15 +81,10 @@ func (s *State) retire() retired {
 
 // retireSchema returns the schema that these versions share.
 func (s *State) retireSchema(versions []*Version) *retiredSchema {
-	const overhead, perSubject = 400, 16 // the struct and its map entries; a string's header
+	const overhead = 400 // a version and its map entries
 	v := versions[0]
-	x := &retiredSchema{version: *v, guid: v.GUID(), bytes: len(encode(v)) + overhead}
-	for _, owner := range versions {
-		x.subjects = append(x.subjects, NameInContext(owner.Subject))
-		x.bytes += len(owner.Subject) + perSubject
-	}
-	x.version.Deleted = true
-	x.version.References = slices.Clone(v.References)
+	x := &retiredSchema{guid: v.GUID(), bytes: len(encode(v)) + overhead*len(versions)}
+	references := slices.Clone(v.References)
 	for i, ref := range v.References {
 		to, err := s.FindVersion(QualifyLike(ref.Subject, v.Subject), ref.Version, WithDeleted)
 		if err != nil {
@@ -85,7 +94,12 @@ func (s *State) retireSchema(versions []*Version) *retiredSchema {
 		if context := ContextOf(to.Subject); context != defaultContext || ContextOf(v.Subject) != defaultContext {
 			subject = ":" + context + ":" + subject
 		}
-		x.version.References[i] = Reference{ref.Name, subject, 1}
+		references[i] = Reference{ref.Name, subject, 1}
+	}
+	for _, owner := range versions {
+		deleted := *owner
+		deleted.Deleted, deleted.References = true, references
+		x.versions = append(x.versions, &deleted)
 	}
 	return x
 }
@@ -101,28 +115,15 @@ func (r *retired) remove(key contextID) {
 	}
 	delete(r.byID, key)
 	r.bytes -= x.bytes
+	if r.sizes[key.context]--; r.sizes[key.context] == 0 {
+		delete(r.sizes, key.context)
+	}
 }
 
-// find returns the retired schema with an id as a list, or nil. A subject other than "" must have had it.
-func (r *retired) find(key contextID, subject string) []*Version {
-	if x := r.byID[key]; x != nil && r.isShown && (subject == "" || slices.Contains(x.subjects, subject)) {
-		return []*Version{&x.version}
-	}
-	return nil
-}
-
-// findOwned is find for a subject. One in the default context also stands for its namesakes: see FindID.
-func (r *retired) findOwned(key contextID, subject string) []*Version {
-	if found := r.find(key, subject); found != nil || key.context != defaultContext {
-		return found
-	}
-	for _, other := range r.order {
-		if other.id != key.id {
-			continue
-		}
-		if found := r.find(other, subject); found != nil {
-			return found
-		}
+// find returns the versions that had a retired id, or nil.
+func (r *retired) find(key contextID) []*Version {
+	if x := r.byID[key]; x != nil && r.isShown {
+		return x.versions
 	}
 	return nil
 }

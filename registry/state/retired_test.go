@@ -60,8 +60,8 @@ func TestRetiredSchemasOfAContext(t *testing.T) {
 	old := registerVersion(t, s, Version{Subject: ":.team:order", Text: "item",
 		References: []Reference{{"street", "address", 1}, {"shelf", ":.:stock", 1}}})
 	s = NewAfter(NewAfter(s))
-	if got := s.Contexts(); len(got) != 1 || len(s.FindGUID(old.GUID())) != 1 {
-		t.Errorf("want only the default context, not %q, and the schema under its GUID", got)
+	if got := s.Contexts(); len(got) != 2 || !slices.Contains(s.RetiredSubjects(), old.Subject) || len(s.FindGUID(old.GUID())) != 1 {
+		t.Errorf("the contexts are %q; want both, and the schema under its GUID", got)
 	}
 	for subject, want := range map[string]string{":.team:order": "item", ":.team:": "item", "order": "item", "price": "cents", "": "cents"} {
 		found, err := s.FindID(old.ID, subject)
