@@ -47,6 +47,7 @@ func metadata(s *Server, c *Call, q *kmsg.MetadataRequest) (Response, error) {
 		return nil, err
 	}
 	if len(w.create) == 0 {
+		hooks.onMetadata(w, c.Header.ClientID)
 		return w.response(), nil
 	}
 	q, err := copyRequest(q) // the work continues after the handler has returned
@@ -54,11 +55,12 @@ func metadata(s *Server, c *Call, q *kmsg.MetadataRequest) (Response, error) {
 		return nil, err
 	}
 	w = newMetadataWork(s, c, q)
-	who := c.quotaClient(true)
+	who, clientID := c.quotaClient(true), slices.Clone(c.Header.ClientID)
 	return respondLater(s.Log, func() Response {
 		s.created.create(s, w.create, w.who, who)
 		w.img = s.Image()
 		hooks.onTopicsMissing(w)
+		hooks.onMetadata(w, clientID)
 		return w.response()
 	}), nil
 }

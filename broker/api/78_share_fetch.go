@@ -33,6 +33,7 @@ import (
 //   - If a memory limit leaves no capacity for its wait, a request ends early, as a Fetch does.
 //   - The response lists each partition that the request names. Within a session, Kafka omits those
 //     without records or errors.
+//   - After a reset, a partition that a request both adds and forgets stays in the session.
 
 func shareFetch(s *Server, c *Call, q *kmsg.ShareFetchRequest) (Response, error) {
 	o := &shareFetchOp{s: s, session: c.Session}
@@ -46,7 +47,7 @@ func shareFetch(s *Server, c *Call, q *kmsg.ShareFetchRequest) (Response, error)
 	}
 	want, forget, acks := sharePartitions(q)
 	session, code := s.ShareGroups.OpenSession(c.Session, *q.GroupID, *q.MemberID, q.ShareSessionEpoch, want,
-		forget, len(acks) > 0)
+		s.keepAdded(want, forget, acks), len(acks) > 0)
 	wait := time.Duration(max(q.MaxWaitMillis, 0)) * time.Millisecond
 	o.code = code
 	if code == protocol.ShareSessionLimitReached {

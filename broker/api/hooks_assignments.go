@@ -14,21 +14,42 @@ import (
 // ErrOldMetadata closes a connection, after the responses to its earlier requests.
 var ErrOldMetadata = errors.New("the client must refresh its metadata, which is from before a reset")
 
-// onListOffsets closes the connection of a client that must refresh its metadata, if it asks for a partition that
-// a reset has removed. aiokafka repeats that request without a refresh, and sends no Fetch meanwhile.
+// onListOffsets closes the connection of a client from before a reset whose metadata is outdated. aiokafka repeats
+// a failed ListOffsets without a refresh, and sends no Fetch meanwhile. Clients with leader epochs refresh by themselves.
 func (s *Server) onListOffsets(c *Call, img *controller.Image, q *kmsg.ListOffsetsRequest) error {
-	conn := c.Session.hooks.tracked
-	if !conn.HasStale() {
+	const firstWithEpochs = 4
+	if s.Stale.Generation() == 0 || q.ReplicaID != -1 {
+		return nil
+	}
+	conn := s.beginHooks(c).withTracking(c).tracked
+	if conn == nil {
 		return nil
 	}
 	for _, t := range q.Topics {
-		for _, p := range t.Partitions {
-			if topic := img.Topic(t.Topic); topic != nil && topic.Partition(p.Partition) == nil && conn.MustRefresh() {
+		topic := img.Topic(t.Topic)
+		for i := 0; topic != nil && i < len(t.Partitions); i++ {
+			p := topic.Partition(t.Partitions[i].Partition)
+			isWrong := p == nil || p.Leader != s.NodeID
+			if p == nil && conn.MustRefresh() || isWrong && q.Version < firstWithEpochs && s.Stale.IsFromBeforeReset(conn) {
 				return ErrOldMetadata
 			}
 		}
 	}
 	return nil
+}
+
+// onMetadata reports the numbers of partitions in a response. A consumer from before a reset can see a topic that it
+// has created automatically, before the test adds the other partitions.
+func (h hooks) onMetadata(w *metadataWork, clientID []byte) {
+	if h.s.Stale.Generation() == 0 || w.who.isControl {
+		return
+	}
+	h.s.Stale.Told(string(clientID), w.who, func(topic string) int32 {
+		if t := w.img.Topic(topic); t != nil && (w.all != nil || slices.Contains(w.names, topic)) {
+			return int32(len(t.Partitions))
+		}
+		return 0
+	})
 }
 
 // trackAssignment follows the leader of a classic group through its successful requests. It changes a

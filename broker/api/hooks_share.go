@@ -1,12 +1,31 @@
 package api
 
 import (
+	"slices"
+
 	"weir/broker/partition"
 	"weir/protocol"
 )
 
 // beginShareFetch returns the hooks of a ShareFetch, which only faults concern.
 func (s *Server) beginShareFetch(c *Call) hooks { return hooks{s: s, refetch: c.Faults.Refetch()} }
+
+// keepAdded returns the partitions that a ShareFetch removes from its session. After a reset, a topic returns with
+// its old id, so librdkafka can add the new partition and forget the old one in the same request. A partition with
+// acknowledgements is not an addition: clients send the last ones when they forget it.
+func (s *Server) keepAdded(want, forget []partition.ID, acks []shareAck) []partition.ID {
+	if len(forget) == 0 || s.Image().EpochFloor() == 0 {
+		return forget
+	}
+	isAdded := make(map[partition.ID]bool, len(want))
+	for _, id := range want {
+		isAdded[id] = true
+	}
+	for i := range acks {
+		delete(isAdded, acks[i].id)
+	}
+	return slices.DeleteFunc(forget, func(id partition.ID) bool { return isAdded[id] })
+}
 
 // onShareFetchPlanned may set the error codes of the response, its partitions and the acknowledgements.
 // It reports whether the request has failed, and so must not wait. An error closes the connection.

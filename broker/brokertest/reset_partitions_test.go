@@ -86,6 +86,58 @@ func TestResetChangesTheNumberOfPartitions(t *testing.T) {
 	want("heartbeat after a correct assignment", leader.heartbeat(), protocol.None)
 }
 
+// KafkaJS ignores an assigned partition that its metadata lacks.
+func TestMemberSeesAnAutoCreatedTopic(t *testing.T) {
+	t.Parallel()
+	b := Start(t)
+	kafka, leader, namesake := Control(t, b), &classicLeader{plainConn: dialPlain(t, b)}, dialPlain(t, b)
+	metadata := &kmsg.MetadataRequest{Version: 4, AllowAutoTopicCreation: true, Topics: []kmsg.MetadataRequestTopic{{Topic: new("a")}}}
+	kafka.CreateTopic(Topic{Name: "a", Partitions: 2})
+	leader.assign(0, 1)
+	for _, c := range []struct {
+		refreshes plainConn
+		want      protocol.Code
+	}{{leader.plainConn, protocol.None}, {namesake, protocol.RebalanceInProgress}} {
+		Reset(t, b)
+		leader.call(metadata)
+		kafka.CreateTopic(Topic{Name: "a", Partitions: 2})
+		c.refreshes.call(metadata)
+		if got := leader.heartbeat(); got != c.want {
+			t.Fatalf("the heartbeat got %v, want %v", got, c.want)
+		}
+	}
+	leader.assign(0, 1)
+	if got := leader.heartbeat(); got != protocol.None {
+		t.Errorf("the heartbeat after the rebalance got %v", got)
+	}
+}
+
+// aiokafka repeats ListOffsets at a former leader until it loses the connection.
+func TestListOffsetsAtAFormerLeader(t *testing.T) {
+	t.Parallel()
+	b := StartCluster(t, 2).Broker(1)
+	old := dialPlain(t, b)
+	list := &kmsg.ListOffsetsRequest{Version: 3, ReplicaID: -1, Topics: []kmsg.ListOffsetsRequestTopic{{
+		Topic: "a", Partitions: []kmsg.ListOffsetsRequestTopicPartition{{Timestamp: -1}, {Partition: 1, Timestamp: -1}}}}}
+	wantError := func(c plainConn) {
+		t.Helper()
+		c.call(&kmsg.CreateTopicsRequest{Version: 5, TimeoutMillis: 60_000, Topics: []kmsg.CreateTopicsRequestTopic{{
+			Topic: "a", NumPartitions: -1, ReplicationFactor: -1,
+			ReplicaAssignment: []kmsg.CreateTopicsRequestTopicReplicaAssignment{{Replicas: []int32{1}}, {Partition: 1, Replicas: []int32{2}}},
+		}}})
+		testwait.Condition(t, "the request fails as in Kafka", func() bool {
+			return protocol.Code(c.call(list).(*kmsg.ListOffsetsResponse).Topics[0].Partitions[1].ErrorCode) == protocol.NotLeaderOrFollower
+		})
+	}
+	wantError(old)
+	Reset(t, b)
+	wantError(dialPlain(t, b))
+	old.send(list)
+	if _, err := old.Read(make([]byte, 1)); !errors.Is(err, io.EOF) {
+		t.Errorf("the connection from before the reset is not closed: %v", err)
+	}
+}
+
 // The group does not rebalance after the restart, so only its coordinator knows the assignment.
 func TestRemovedPartitionAfterARestart(t *testing.T) {
 	t.Parallel()

@@ -204,3 +204,29 @@ func TestGroupConfigsInFixtures(t *testing.T) {
 	Reset(t, b)
 	wantRecord("second")
 }
+
+// A topic returns with its old id, so librdkafka adds and forgets the same partition in one request.
+func TestShareFetchAddsAndForgetsAPartition(t *testing.T) {
+	t.Parallel()
+	b := Start(t, fastShares(Fixtures(folder(t, "topics.jsonl", `{"topic":"a","partitions":2}`)))...)
+	s := &shareSession{plainConn: dialPlain(t, b)}
+	s.topic = s.call(&kmsg.MetadataRequest{Version: 12}).(*kmsg.MetadataResponse).Topics[0].TopicID
+	joinAs(s.plainConn, "share", "s", "m")
+	// remains reports whether the session has partition 0 after such a request. A fault shows it in the next response.
+	remains := func(accept ...int32) bool {
+		s.epoch = 0
+		s.call(s.request(0))
+		q := s.request(0, accept...)
+		q.ForgottenTopicsData = []kmsg.ShareFetchRequestForgottenTopicsData{{TopicID: s.topic, Partitions: []int32{0}}}
+		s.call(q)
+		Control(t, b).Inject(Fault{Keys: []string{"ShareFetch"}, Error: "NOT_LEADER_OR_FOLLOWER"})
+		q = s.request(0)
+		q.Topics = nil
+		return slices.Contains(s.events(s.call(q)), "0: errors 6, 0")
+	}
+	before := remains()
+	Reset(t, b)
+	if after, acknowledged := remains(), remains(0); before || !after || acknowledged {
+		t.Errorf("the partition remains: before a reset %t, after it %t, with an acknowledgement %t", before, after, acknowledged)
+	}
+}

@@ -14,7 +14,14 @@ type assignment struct {
 	topics      []string
 	isOld       bool               // the group's consumers are from before the last reset
 	rejoins     map[string]rejoins // by topic
+	told        map[string]told    // by topic, since the leader has joined
 	isRejoining bool
+}
+
+// told is the lowest number of partitions that a member's client id has got in a Metadata response.
+type told struct {
+	partitions int32
+	conn       any // only a response on the same connection is known to correct it, because clients share ids
 }
 
 // maxRejoins limits the rebalances for one number of partitions, because an assignor may omit some on purpose,
@@ -32,7 +39,7 @@ func (t *Tracker) Leads(c *Conn, group, id string, topics []string) {
 		a = &assignment{}
 		putWithin(t.limit(), &t.assignments, groupOf(group), a)
 	}
-	a.leader, a.conn, a.topics, a.partitions = memberOf(group, id), c, topics, nil
+	a.leader, a.conn, a.topics, a.partitions, a.told = memberOf(group, id), c, topics, nil, nil
 	if t.wasMember(c.client) { // a removed member joins with a new id
 		a.isOld = true
 	}
@@ -56,8 +63,30 @@ func (t *Tracker) Assigned(c *Conn, group, id string, partitions map[string]int3
 	a.partitions, a.isRejoining = partitions, false
 }
 
+// Told records a Metadata response on a connection, which may be any comparable value. partitions returns 0 for a
+// topic that the response does not describe. KafkaJS ignores assigned partitions that its metadata lacks.
+func (t *Tracker) Told(client string, conn any, partitions func(topic string) int32) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if !t.wasMember(client) {
+		return
+	}
+	for _, s := range t.sessions {
+		a := t.assignments[s.group]
+		if s.client != client || s.hasLeft || a == nil || !a.isOld {
+			continue
+		}
+		for _, topic := range a.topics {
+			n := partitions(topic)
+			if was, ok := a.told[topic]; n > 0 && (!ok || n <= was.partitions || conn == was.conn) {
+				put(&a.told, topic, told{n, conn})
+			}
+		}
+	}
+}
+
 // MustRejoin reports whether a member leads a group from before the reset, and has assigned another number of
-// partitions than a topic has. partitions returns 0 for a missing topic, whose consumers keep their partitions
+// partitions than a topic has, or a member knows fewer. partitions returns 0 for a missing topic, whose consumers keep their partitions
 // until it returns.
 func (t *Tracker) MustRejoin(group, id string, partitions func(topic string) int32) bool {
 	t.mu.Lock()
@@ -96,7 +125,9 @@ func (a *assignment) outdated(partitions func(topic string) int32) iter.Seq2[str
 			if r.partitions != n {
 				r = rejoins{partitions: n}
 			}
-			if a.partitions != nil && n > 0 && n != a.partitions[topic] && r.times < maxRejoins && !yield(topic, r) {
+			seen, isTold := a.told[topic]
+			isWrong := n != a.partitions[topic] || isTold && seen.partitions < n
+			if a.partitions != nil && n > 0 && isWrong && r.times < maxRejoins && !yield(topic, r) {
 				return
 			}
 		}

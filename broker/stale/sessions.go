@@ -11,6 +11,7 @@ import (
 // its group may only be disconnected.
 type session struct {
 	client       string
+	group        group
 	conn         *Conn // of its last request
 	timeout      time.Duration
 	joined, seen int64     // the generations of its first join and of its last request
@@ -32,7 +33,7 @@ func (t *Tracker) Member(c *Conn, group, id string, joins bool, now time.Time) {
 	}
 	s := t.sessions[c.member]
 	if s == nil {
-		s = &session{joined: generation}
+		s = &session{group: groupOf(group), joined: generation}
 		if !joins { // the tracker has forgotten it at a reset, or has never seen its join
 			s.joined = max(generation-1, 0)
 		}
@@ -92,6 +93,13 @@ func (t *Tracker) clientOf(m member) (client string, isKnown bool) {
 func (t *Tracker) wasMember(client string) bool {
 	m, ok := t.memberships[client]
 	return ok && m.since < t.Generation()
+}
+
+// IsFromBeforeReset reports whether a connection, or a group member with its client id, has preceded the last reset.
+func (t *Tracker) IsFromBeforeReset(c *Conn) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.isOld(c) || t.wasMember(c.client)
 }
 
 // awaitAbsent ends the sessions of removed members that have left or timed out, and finds the readers for which
