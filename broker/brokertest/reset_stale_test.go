@@ -1,6 +1,8 @@
 package brokertest
 
 import (
+	"context"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -149,4 +151,61 @@ func TestResetDropsALateCommit(t *testing.T) {
 			t.Errorf("%s: after %d records, offset %d is stored; errors: %v, %v", group, len(records), at.At, err, failure)
 		}
 	}
+}
+
+// A member that returns after its session timeout continues at its old position, and commits the log's end.
+func TestWaitsFailAfterASkipByAReset(t *testing.T) {
+	t.Parallel()
+	b := Start(t, Set("group.min.session.timeout.ms", "1"), Fixtures(folder(t, "topics.jsonl", `{"topic":"a"}`+"\n"+`{"topic":"b"}`)))
+	kafka, observer := Control(t, b), dialPlain(t, b)
+	connect := func(records int) *fetcherByID {
+		kafka.Produce("a", make([]NewRecord, records)...)
+		c := &fetcherByID{plainConn: dialPlain(t, b)}
+		c.lookUp("a")
+		c.epoch = -1
+		return c
+	}
+	c, join := connect(1), classicJoin("g", "m")
+	join.SessionTimeoutMillis = 1
+	var member string
+	testwait.Condition(t, "the member joins", func() bool {
+		c.call(&kmsg.FindCoordinatorRequest{CoordinatorKey: "g"})
+		joined := c.call(join).(*kmsg.JoinGroupResponse)
+		member = joined.MemberID
+		return joined.ErrorCode == 0
+	})
+	c.call(&kmsg.OffsetFetchRequest{Version: 5, Group: "g", Topics: []kmsg.OffsetFetchRequestTopic{{Topic: "a", Partitions: []int32{0}}}})
+	c.fetch(0)
+	c.hangUp()
+	testwait.Condition(t, "the broker forgets the member's position", func() bool {
+		Reset(t, b)
+		if len(observer.groups()) > 0 {
+			return false
+		}
+		c = connect(2)
+		if c.fetch(1) == protocol.None {
+			return true
+		}
+		c.hangUp()
+		return false
+	})
+	testwait.Condition(t, "the member learns of its removal", func() bool {
+		beat := c.call(&kmsg.HeartbeatRequest{Version: 3, Group: "g", MemberID: member, Generation: 1})
+		return protocol.Code(beat.(*kmsg.HeartbeatResponse).ErrorCode) == protocol.UnknownMemberID
+	})
+	c.call(&kmsg.OffsetCommitRequest{Version: 2, Group: "g", Generation: -1, RetentionTimeMillis: -1, Topics: []kmsg.OffsetCommitRequestTopic{{
+		Topic: "a", Partitions: []kmsg.OffsetCommitRequestTopicPartition{{Offset: 2}}}}})
+
+	testwait.Condition(t, "the wait explains the skip", func() bool {
+		ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
+		defer cancel()
+		_, err := b.Control().WaitCaughtUp(ctx, "g", 0)
+		if err == nil {
+			t.Fatal("the group has caught up without the first record")
+		}
+		return strings.Contains(err.Error(), "has skipped a-0 below offset 1") && strings.Contains(err.Error(), "new consumer")
+	})
+	kafka.WaitCaughtUpIn("g", "b")
+	c.fetch(0)
+	kafka.WaitCaughtUp("g")
 }

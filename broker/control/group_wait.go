@@ -113,8 +113,22 @@ func (c *Control) WaitCaughtUpIn(ctx context.Context, group string, members int,
 	})
 }
 
-// waitFor describes a group until check returns nil. check gets an error if the group is not stable or
-// has no partitions.
+// checkSkips returns an error if a member has skipped records in one of g's partitions because of a reset: its
+// committed offsets then prove nothing. The error is temporary, because the member can still read those records.
+// g must be described first, so that the tracker has seen each of its commits.
+func (v view) checkSkips(g *Group) error {
+	for _, skip := range v.server.SkippedByReset(g.Name) {
+		if slices.ContainsFunc(g.Partitions, func(p Position) bool { return p.Topic == skip.Topic }) {
+			return notYet("client %q has skipped %s-%d below offset %d, because it was disconnected during a reset and "+
+				"continued at its old position: start a new consumer for each test, or let it reconnect before the reset",
+				skip.Client, skip.Topic, skip.Index, skip.Offset)
+		}
+	}
+	return nil
+}
+
+// waitFor describes a group until check returns nil. check gets an error if the group is not stable, has
+// no partitions, or has skipped records.
 func (c *Control) waitFor(
 	ctx context.Context, name string, in scope, goal string, members int, check func(*Group, error) error,
 ) (g *Group, err error) {
@@ -129,7 +143,8 @@ func (c *Control) waitFor(
 		if err != nil {
 			return check(nil, err)
 		}
-		switch {
+		switch err = v.checkSkips(g); {
+		case err != nil:
 		case len(g.Members) < members:
 			err = notYet("it has %d of %d members", len(g.Members), members)
 		case len(g.Members) > 0 && g.State != "Stable":
