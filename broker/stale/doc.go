@@ -4,6 +4,9 @@
 // none. The evidence is then what the broker has delivered to whom. Only the client id links a consumer's
 // connections. Start reading at Tracker.
 //
+// A test that creates its own clients, and closes them before the reset, needs none of this. That is what
+// docs/fixtures.md recommends first, because some cases cannot be decided.
+//
 // # Positions (positions.go)
 //
 // A Fetch is stale if it continues where its connection stopped in the old log, or where its client id
@@ -27,15 +30,17 @@
 //
 // Any other sender may be an administrator, who can commit anything.
 //
-// # Faults (clients.go)
+// # Disconnected consumers (clients.go, sessions.go)
 //
-// A client that an injected fault has hit may have no connection during the reset. It keeps its members and
-// positions for a moment. So do the positions on a broker that has stopped.
+// A client that an injected fault has hit keeps its members and positions for a moment, and so do the positions
+// on a stopped broker. A reset removes any other member without a connection, but keeps its positions for its
+// session timeout, unless it has left. If it returns later and skips records, Tracker.Skipped reports that.
 //
 // # Assignments (assignments.go)
 //
 // The leader of a classic group from before the reset must rejoin if a topic now has another number of
-// partitions than it has assigned. The coordinator notices that itself for the other types of groups.
+// partitions than it has assigned, or more than a member's metadata has. The coordinator notices a changed
+// number itself for the other types of groups.
 //
 // # What cannot be decided
 //
@@ -52,8 +57,8 @@
 //   - A transaction commits without a member id, and its producer's client id is not the consumer's.
 //   - In a branch, the offset is within the source's records, which a reset does not change.
 //
-// The evidence is kept in memory. If the broker's process has restarted since the reset, an old commit is
-// stored even if it has an epoch.
+// The evidence is kept in memory, in tables that forget when they are full. If the broker's process has
+// restarted since the reset, an old commit is stored even if it has an epoch.
 //
 // Conversely, a client looks like a consumer from before the reset in these cases:
 //
