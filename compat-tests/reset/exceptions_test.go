@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"regexp"
 	"strings"
+	"sync"
+	"testing"
 	"time"
 
 	"weir-compat/internal/clients"
@@ -19,31 +21,42 @@ const (
 	missesTopic      = "the producer has marked the topic as missing"
 )
 
-// exceptions are the cases in which no broker can keep a client working, so that a suite must restart it.
-// The client decides them from its own state. docs/fixtures.md lists them.
-var exceptions = []struct {
+type exception struct {
 	clients  string // a regular expression for the name
 	after    string // a regular expression for a step of the test before the reset
 	restarts string // "producer", or the topics of consumers; $1 is the first group of after
-	reason   string
-}{
-	{`.*`, `(grow|create) (orders|invoices) [3-9]`, "producer", "it sends to partitions that no longer exist"},
-	{`.*`, usesOnePartition, "producer", "it keeps a lower partition count until it refreshes its metadata"},
-	{`franz-go.*`, `delete (orders|invoices)`, "producer", "it never again sends to a topic that it has seen with another id"},
-	{`confluent-kafka-2.8`, `delete (orders|invoices)`, "producer $1", "another id for a topic corrupts the memory of librdkafka 2.4 to 2.8 (its issue 4964)"},
-	{`kafka-go`, `restart|crash|stop|move|delete (orders|invoices)`, "producer", "with acks=0, it loses what it sends to a former leader"},
-	{`kafkajs`, `(restart|crash|stop) \d of 3|move|delete (orders|invoices)`, "producer", "it loses or repeats a partition's records if another of the same call has a new leader"},
-	{`kafkajs`, `(\w+) has exited after .*(restart|crash|stop)`, "$1", "it exits if it looks for its coordinator while the broker is down"},
-	{`kafkajs`, `(\w+) has exited after .*message.max.bytes`, "$1", "it exits if it joins while its coordinator cannot write"},
-	{`kafkajs`, `(invoices) reads partition 0: true, 1: false after .*(restart|crash|stop|fault)`, "$1", "it omits a partition that its metadata lacks, such as that of an auto-created topic"},
-	{`kafkajs`, `(orders) reads partition 0: true, 1: false after .*delete orders.*(restart|crash|stop)`, "$1", "it omits a partition that its metadata lacks, such as that of an auto-created topic"},
-	{`aiokafka`, `(\w+) reads .*false.* after .*(move|delete (orders|invoices)|(restart|crash|stop) \d of 3)`, "$1", "it repeats ListOffsets at a former leader without refreshing its metadata"},
-	{`aiokafka`, `has just deleted (orders|invoices)`, "$1", "its first retry of a commit looks like a new commit"},
-	{`confluent-kafka.*`, missesTopic, "producer", "it rejects records for a topic that was missing, until it refreshes its metadata"},
-	{`confluent-kafka-share`, `(invoices) reads partition 0: false, 1: false after .*(restart|crash|stop)`, "$1", "it ignores a topic that was missing, until it refreshes its metadata"},
-	{`confluent-kafka-share`, `config broker all message.max.bytes`, "orders invoices", "it stops when its coordinator cannot write"},
-	{`kcat`, `(restart|crash|stop) 1 of 1`, "orders invoices", "it exits when all brokers are down"},
-	{`kcat`, `(\w+) has exited`, "$1", "it exits after an error, such as a missing topic"},
+	reason   string // the cause, and the place in the client's source that shows it
+}
+
+// exceptions are the cases in which a suite must restart a client. Each needs a proven cause: a place in the
+// client's source, or a script whose trace shows it if the exception is removed. docs/fixtures.md lists them.
+var exceptions = []exception{
+	// The broker could correct these two only if it tracked the metadata that each producer has got.
+	{`.*`, `(grow|create) (orders|invoices) [3-9]`, "producer", "it partitions by its cached count, and then fails " +
+		"the records of missing partitions or repeats the whole call (trace: grow orders 5; send orders 6; reset; probe)"},
+	{`.*`, usesOnePartition, "producer", "it keeps a lower partition count, because no Produce fails " +
+		"(trace of confluent-kafka: create invoices 1; send invoices 2; reset; probe)"},
+
+	{`franz-go.*`, `delete (orders|invoices)`, "producer",
+		"it never again sends to a topic that it has seen with another id (recreatedFrom in kgo/metadata.go)"},
+	{`confluent-kafka-2.8`, `delete (orders|invoices)`, "producer $1",
+		"another id for a topic corrupts the metadata cache of librdkafka 2.4 to 2.8 (its issue 4964)"},
+	{`confluent-kafka.*`, missesTopic, "producer", "it rejects records for a topic that was missing without sending " +
+		"a request, until its next refresh (RD_KAFKA_TOPIC_S_NOTEXISTS in rd_kafka_msg_partitioner)"},
+	{`confluent-kafka-share`, `config broker all message.max.bytes`, "orders invoices", "a coordinator that cannot write " +
+		"returns UNKNOWN_SERVER_ERROR, which is fatal (rd_kafka_cgrp_handle_ShareGroupHeartbeat)"},
+	{`kafka-go`, `restart|crash|stop|move|delete (orders|invoices)`, "producer", "with acks=0, it loses what it sends " +
+		"to a former leader (Client.Produce), until a timer refreshes its metadata (connPool.discover)"},
+	{`kafkajs`, `(restart|crash|stop) \d of 3|move|delete (orders|invoices)`, "producer", "it retries by broker, so it " +
+		"loses or repeats records if one partition of a call has a new leader (responsePerBroker in producer/sendMessages.js)"},
+	{`kafkajs`, `(\w+) has exited after .*(restart|crash|stop)`, "$1", "a closed connection during FindCoordinator " +
+		"becomes an error that it does not retry (findGroupCoordinatorMetadata in cluster/index.js)"},
+	{`kafkajs`, `(\w+) has exited after .*message.max.bytes`, "$1", "a coordinator that cannot write returns " +
+		"UNKNOWN_SERVER_ERROR for SyncGroup, which it does not retry (onCrash in consumer/index.js)"},
+	{`aiokafka`, `has just deleted (orders|invoices)`, "$1", "it repeats a failed commit without a leader epoch, so its " +
+		"first retry looks like a new commit (commit_offsets in consumer/group_coordinator.py)"},
+	{`kcat`, `(restart|crash|stop) 1 of 1`, "orders invoices", "it exits when all brokers are down (error_cb in kcat.c)"},
+	{`kcat`, `(\w+) has exited`, "$1", "it exits after a consumer error, such as a missing topic (consume_cb in kcat.c)"},
 }
 
 // resetsAllMembers reports whether docs/fixtures.md tells this client's users to reset with members=all.
@@ -87,9 +100,9 @@ func (s *suite) symptoms(err error) (symptoms []string) {
 	return symptoms
 }
 
-// excepted returns the reason for each client that must be restarted after these steps.
-func (s *suite) excepted(steps []string) map[string]string {
-	reasons := map[string]string{}
+// excepted returns the exception of each client that must be restarted after these steps.
+func (s *suite) excepted(steps []string) map[string]exception {
+	restarts := map[string]exception{}
 	for _, e := range exceptions {
 		if !regexp.MustCompile("^" + e.clients + "$").MatchString(s.client.Name) {
 			continue
@@ -100,9 +113,35 @@ func (s *suite) excepted(steps []string) map[string]string {
 				continue
 			}
 			for name := range strings.FieldsSeq(after.ReplaceAllString(step, e.restarts)) {
-				reasons[name] = e.reason
+				restarts[name] = e
 			}
 		}
 	}
-	return reasons
+	return restarts
+}
+
+// tally counts the restarts of all suites, so that a run shows which exceptions are common and which are unused.
+type tally struct {
+	mu       sync.Mutex
+	restarts map[exception]int
+}
+
+var used = tally{restarts: map[exception]int{}}
+
+func (u *tally) add(e exception) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	u.restarts[e]++
+}
+
+// log logs the counts, and starts again at zero.
+func (u *tally) log(t *testing.T) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	var b strings.Builder
+	for _, e := range exceptions {
+		fmt.Fprintf(&b, "\n%5d  %s after %s", u.restarts[e], e.clients, e.after)
+	}
+	t.Log("restarts of clients, by exception:" + b.String())
+	clear(u.restarts)
 }

@@ -37,6 +37,7 @@ func TestSuites(t *testing.T) {
 		defer func() { <-slots }()
 		t.Run(name, test)
 	}
+	defer used.log(t)
 	var all sync.WaitGroup
 	defer all.Wait()
 	for _, client := range clients.WithShareConsumers() {
@@ -158,8 +159,9 @@ func (s *suite) reset(steps []string) {
 	excepted := s.excepted(append(s.symptoms(nil), steps...))
 	compat.Reset(s.t, url)
 	// Clients are closed only now, because a fault or a stopped broker would block them.
-	for name, reason := range excepted {
-		s.note("  closing %s, because %s", name, reason)
+	for name, e := range excepted {
+		s.note("  closing %s, because %s", name, e.reason)
+		used.add(e)
 		if s.disconnect(name); name != "producer" { // a consumer commits when it closes
 			compat.Reset(s.t, url)
 		}
