@@ -78,6 +78,9 @@ func (t *Tracker) Told(client string, conn any, partitions func(topic string) in
 		}
 		for _, topic := range a.topics {
 			n := partitions(topic)
+			if n > 0 && n != a.rejoins[topic].partitions {
+				delete(a.rejoins, topic) // if the topic returns to that number, the leader has a new reason to be wrong
+			}
 			if was, ok := a.told[topic]; n > 0 && (!ok || n <= was.partitions || conn == was.conn) {
 				put(&a.told, topic, told{n, conn})
 			}
@@ -86,8 +89,8 @@ func (t *Tracker) Told(client string, conn any, partitions func(topic string) in
 }
 
 // MustRejoin reports whether a member leads a group from before the reset, and has assigned another number of
-// partitions than a topic has, or a member knows fewer. partitions returns 0 for a missing topic, whose consumers keep their partitions
-// until it returns.
+// partitions than a topic has, or a member knows fewer. partitions returns 0 for a missing topic, whose consumers
+// keep their partitions until it returns.
 func (t *Tracker) MustRejoin(group, id string, partitions func(topic string) int32) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -97,9 +100,13 @@ func (t *Tracker) MustRejoin(group, id string, partitions func(topic string) int
 	}
 	mustRejoin := false
 	for topic, r := range a.outdated(partitions) {
-		put(&a.rejoins, topic, rejoins{r.partitions, r.times + 1})
-		mustRejoin, a.isRejoining = true, true
+		if !a.isRejoining || r.times == 0 { // several heartbeats can precede one rebalance
+			r.times++
+		}
+		put(&a.rejoins, topic, r)
+		mustRejoin = true
 	}
+	a.isRejoining = a.isRejoining || mustRejoin
 	return mustRejoin
 }
 

@@ -1,0 +1,47 @@
+package stale
+
+import (
+	"testing"
+	"time"
+)
+
+// The limit on rebalances must not be spent on repeated heartbeats, or on a topic that a reset has since replaced.
+func TestRejoinsAreLimitedForOneNumberOfPartitions(t *testing.T) {
+	var tracker Tracker
+	c, now := &Conn{}, time.Unix(1e9, 0)
+	has := func(n int32) func(string) int32 { return func(string) int32 { return n } }
+	assignOne := func() {
+		tracker.Leads(c, "g", "m", []string{"t"})
+		tracker.Assigned(c, "g", "m", map[string]int32{"t": 1})
+	}
+	countRebalances := func() (n int) {
+		for ; n <= maxRejoins && tracker.MustRejoin("g", "m", has(2)); n++ {
+			tracker.MustRejoin("g", "m", has(2)) // KafkaJS sends a heartbeat for each of its fetchers
+			assignOne()
+		}
+		return n
+	}
+	reset := func() {
+		tracker.Begin()
+		tracker.End(&Reset{At: now, Members: []Member{{"g", "m"}}})
+	}
+	tracker.Identify(c, []byte("app"), 1, nil)
+	tracker.Member(c, "g", "m", true, now)
+	assignOne()
+	for _, step := range []struct {
+		name string
+		told int32
+		want int
+	}{
+		{"a new partition", 2, maxRejoins},
+		{"an assignor that omits it on purpose", 2, 0},
+		{"an auto-created topic that has grown", 1, maxRejoins},
+	} {
+		reset()
+		tracker.Told("app", c, has(step.told))
+		assignOne()
+		if got := countRebalances(); got != step.want {
+			t.Errorf("%s: %d rebalances, want %d", step.name, got, step.want)
+		}
+	}
+}
