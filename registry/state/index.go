@@ -58,9 +58,7 @@ func (x *index) addVersion(v *Version) {
 	x.subjects[v.Subject] = slices.Insert(versions, position, v)
 
 	name, _ := splitSubject(v.Subject)
-	if name == defaultContext {
-		x.retired.remove(v.ID) // fixtures and imports bring their ids back
-	}
+	x.retired.remove(contextID{name, v.ID}) // fixtures and imports bring their ids back
 	c := x.contexts.findOrAdd(name)
 	if same := c.versions[v.ID]; len(same) > 0 && same[0].Text == v.Text {
 		v.Text = same[0].Text // one copy of the text is enough
@@ -162,16 +160,15 @@ func (x *index) Subjects(selection Selection) []string {
 	return names
 }
 
-// Contexts returns the names of all contexts, sorted. The default context always exists.
+// Contexts returns the names of all contexts, sorted. The default context always exists. Those of
+// retired schemas count, because clients search the listed contexts for an id.
 func (x *index) Contexts() []string {
-	names := []string{defaultContext}
-	for name := range maps.Keys(x.contexts) {
-		if name != defaultContext {
-			names = append(names, name)
-		}
+	names := slices.AppendSeq([]string{defaultContext}, maps.Keys(x.contexts))
+	if x.retired.isShown {
+		names = slices.AppendSeq(names, maps.Keys(x.retired.sizes))
 	}
 	slices.Sort(names)
-	return names
+	return slices.Compact(names)
 }
 
 // HighestID returns the highest id of a subject's context.
