@@ -175,7 +175,9 @@ func TestWaitsFailAfterASkipByAReset(t *testing.T) {
 		return joined.ErrorCode == 0
 	})
 	c.call(&kmsg.OffsetFetchRequest{Version: 5, Group: "g", Topics: []kmsg.OffsetFetchRequestTopic{{Topic: "a", Partitions: []int32{0}}}})
-	c.fetch(0)
+	if got := c.fetch(0); got != protocol.None {
+		t.Fatal(got)
+	}
 	c.hangUp()
 	testwait.Condition(t, "the broker forgets the member's position", func() bool {
 		Reset(t, b)
@@ -206,6 +208,8 @@ func TestWaitsFailAfterASkipByAReset(t *testing.T) {
 		return strings.Contains(err.Error(), "has skipped a-0 below offset 1") && strings.Contains(err.Error(), "new consumer")
 	})
 	kafka.WaitCaughtUpIn("g", "b")
-	c.fetch(0)
+	if got := c.fetch(0); got != protocol.None {
+		t.Fatal(got)
+	}
 	kafka.WaitCaughtUp("g")
 }
