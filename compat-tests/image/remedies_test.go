@@ -125,7 +125,7 @@ func TestPrintedVariables(t *testing.T) {
 	for _, c := range []struct{ name, pattern, service, want string }{
 		{
 			"continue", `\n\* To continue this node's cluster, set lost.data.directories=(?P<ids>\S+) \((?P<variable>\w+)\) ` +
-				`on the nodes of the other cluster, and run (?P<command>.*)\.\n`, "controller", "old\nnew\n",
+				`on nodes \[1\], and run (?P<command>.*)\.\n`, "controller", "old\nnew\n",
 		},
 		{"join", `\n\* To join the peers .*, set (?P<variable>\w+)=(?P<ids>\S+), and run (?P<command>.*)\.\n`, "kafka", "new\n"},
 	} {
