@@ -69,7 +69,11 @@ func (h hooks) trackSession(c *Call, group, member string) {
 	limit := "group.consumer.max.session.timeout.ms"
 	switch q := c.Body.(type) {
 	case *kmsg.JoinGroupRequest:
-		h.s.Stale.SessionTimeout(h.tracked, time.Duration(q.SessionTimeoutMillis)*time.Millisecond)
+		timeout := time.Duration(q.SessionTimeoutMillis) * time.Millisecond
+		if q.InstanceID != nil { // it closes without leaving, and the next test's consumer must not inherit its position
+			timeout = -1
+		}
+		h.s.Stale.SessionTimeout(h.tracked, timeout)
 		return
 	case *kmsg.ConsumerGroupHeartbeatRequest:
 		epoch = q.MemberEpoch

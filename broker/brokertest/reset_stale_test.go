@@ -69,7 +69,10 @@ func TestResetOfAReconnectingMember(t *testing.T) {
 // The reset removes a member that has lost its connections in a way that the broker knows nothing about.
 func TestResetOfADisconnectedMember(t *testing.T) {
 	t.Parallel()
-	for _, kind := range []string{"classic", "consumer"} {
+	// A static classic member also closes that way, so its position must not pass to a new consumer.
+	for kind, want := range map[string]protocol.Code{
+		"dynamic": protocol.OffsetOutOfRange, "consumer": protocol.OffsetOutOfRange, "classic": protocol.None,
+	} {
 		b := Start(t, longSessions...)
 		connect := func() *fetcherByID {
 			Control(t, b).Produce("a", NewRecord{})
@@ -79,7 +82,16 @@ func TestResetOfADisconnectedMember(t *testing.T) {
 			return c
 		}
 		c, observer := connect(), dialPlain(t, b)
-		joinAs(c.plainConn, kind, "g", "m")
+		if kind == "dynamic" {
+			join := classicJoin("g", "m")
+			join.Version, join.InstanceID = 3, nil
+			testwait.Condition(t, "the member joins", func() bool {
+				c.call(&kmsg.FindCoordinatorRequest{CoordinatorKey: "g"})
+				return c.call(join).(*kmsg.JoinGroupResponse).ErrorCode == 0
+			})
+		} else {
+			joinAs(c.plainConn, kind, "g", "m")
+		}
 		c.call(&kmsg.OffsetFetchRequest{Version: 5, Group: "g", Topics: []kmsg.OffsetFetchRequestTopic{{Topic: "a", Partitions: []int32{0}}}})
 		if got := c.fetch(0); got != protocol.None {
 			t.Fatal(got)
@@ -90,8 +102,8 @@ func TestResetOfADisconnectedMember(t *testing.T) {
 			return len(observer.groups()) == 0
 		})
 		Reset(t, b)
-		if got := connect().fetch(1); got != protocol.OffsetOutOfRange {
-			t.Errorf("%s: got %v at the old offset", kind, got)
+		if got := connect().fetch(1); got != want {
+			t.Errorf("%s: got %v at the old offset, want %v", kind, got, want)
 		}
 	}
 }

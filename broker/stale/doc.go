@@ -34,7 +34,7 @@
 //
 // A client that an injected fault has hit keeps its members and positions for a moment, and so do the positions
 // on a stopped broker. A reset removes any other member without a connection, but keeps its positions for its
-// session timeout, unless it has left. If it returns later and skips records, Tracker.Skipped reports that.
+// session timeout, unless it has left or is static. If it returns later and skips records, Tracker.Skipped reports that.
 //
 // # Assignments (assignments.go)
 //
@@ -62,7 +62,8 @@
 //
 // Conversely, a client looks like a consumer from before the reset in these cases:
 //
-//   - It has the client id of one that has closed since, and seeks to that consumer's position.
+//   - It has the client id of one that has closed since, or of a member that was killed within its session timeout,
+//     and seeks to that consumer's position.
 //   - It is an administrator with the client id of a connected reader, and sets a higher offset than it
 //     did before the reset, when that reader had already passed both.
 package stale

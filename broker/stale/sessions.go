@@ -56,15 +56,16 @@ type groupClient struct {
 	client string
 }
 
-// noteReturn records the use of a member id, if a reset has removed that member.
+// noteReturn records the use of a member id, if a reset has removed that member, or the tracker has never seen it.
 func (t *Tracker) noteReturn(c *Conn, group string, m member) {
-	if s := t.sessions[m]; t.logs != nil && !t.survivors[m] && (s == nil || s.joined < t.Generation()) {
+	if s := t.sessions[m]; t.logs != nil && (s == nil || !t.survivors[m] && s.joined < t.Generation()) {
 		c.returned = groupOf(group)
 		putWithin(t.limit(), &t.returned, groupClient{c.returned, c.client}, true)
 	}
 }
 
 // SessionTimeout sets the session timeout of the member that has just used a connection, unless it has one.
+// With a negative one, the session ends with the member's removal.
 func (t *Tracker) SessionTimeout(c *Conn, timeout time.Duration) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -148,7 +149,7 @@ func (t *Tracker) noteStart(c *Conn, h *history, offset int64, isNew bool) {
 	switch isFirst := isNew && len(r.old)+len(r.current) == 0; {
 	case offset < r.gap:
 		r.gap = 0
-	case isFirst && h.Unchanged < offset && offset <= h.OldEnd && offset != r.lookedUp &&
+	case isFirst && max(h.Unchanged, h.NewEnd) < offset && offset <= h.OldEnd && offset != r.lookedUp &&
 		t.memberships[c.client].joined < t.Generation():
 		r.gap = offset
 	}
@@ -164,8 +165,9 @@ type Skip struct {
 // Skipped returns the partitions in which a group has committed records that it never received because of the
 // last reset, sorted. That happens if a member returns after its positions were forgotten. All of this must hold:
 //
-//  1. A member id from before the reset, which the reset had removed, has been used since.
+//  1. A member id from before the reset, which the reset had removed or a restart has forgotten, has been used since.
 //  2. Its client id's first Fetch after the reset was at an offset of the old log, which it had not looked up.
+//     The offset was beyond the fixtures, at whose end auto.offset.reset=latest would start too.
 //  3. That Fetch preceded all joins of the client id, so no rebalance listener has chosen the offset.
 //  4. That client id has committed at least that offset.
 //  5. The client id has not fetched a lower offset since, and no administrator has set the group's offset.

@@ -10,10 +10,10 @@ import (
 )
 
 // play runs a story about one partition. A step is "reset", "pause", "delete" for its topic, "evict" for the
-// removal of all members, "skipped" to ask whether g has skipped records, or a connection, an operation and
-// numbers. It ends with "!" if it must be found stale. Sessions last three seconds. A connection's name begins with its client id, and ends
-// with ' on the second broker. All members are in group g. Commits without a member are for the group "other",
-// except those of "set".
+// removal of all members, "restart" for the broker's process, "fixtures" for three records in the next reset,
+// "skipped" to ask whether g has skipped records, or a connection, an operation and numbers. It ends with "!" if it
+// must be found stale. Sessions last three seconds. A connection's name begins with its client id, and ends with ' on
+// the second broker. All members are in group g. Commits without a member are for the group "other", except those of "set".
 func play(t *testing.T, story string) {
 	var tracker Tracker
 	id, now, conns, members := Partition{"t", 0}, time.Unix(1e9, 0), map[string]*Conn{}, []Member{}
@@ -26,6 +26,14 @@ func play(t *testing.T, story string) {
 		}
 		if words[0] == "delete" {
 			logs = nil
+			continue
+		}
+		if words[0] == "restart" {
+			tracker = Tracker{}
+			continue
+		}
+		if words[0] == "fixtures" {
+			logs = map[Partition]Log{id: {OldEnd: 9, NewEnd: 3}}
 			continue
 		}
 		if words[0] == "evict" {
@@ -112,15 +120,17 @@ func TestStories(t *testing.T) {
 		"administrator after a crash": "a0 join:m; a0 committed:other 0; a1 fetch 0 3; a2 latest 3; a0 close; a1 close; evict; reset; " +
 			"a2 commit 3",
 
-		"skips records":             expired + "a3 fetch 3 6; skipped; " + rejoins + "skipped!; reset; skipped",
-		"commits without its id":    cut + "a2 heartbeat:m; a3 set 3; a2 set 3!; reset; a4 commit:m 3; a4 set 3!",
-		"skips without its id":      expired + "a3 fetch 3 6; a2 commit:m 6; a2 set 6; skipped!; b1 set 6; skipped",
-		"reads the skipped records": expired + "a3 fetch 3 6; " + rejoins + "a3 fetch 0 6; skipped",
-		"returns to the latest":     expired + "a3 latest 3; a3 fetch 3 6; " + rejoins + "skipped",
-		"returns to a set offset":   expired + "a2 committed 3; a3 fetch 3 6; " + rejoins + "skipped",
-		"seeks after its rebalance": expired + rejoins + "a3 fetch 3 6; skipped",
-		"seeks in the new log":      expired + "a3 fetch 0 1; a3 fetch 3 6; " + rejoins + "skipped",
-		"new consumer seeks":        expired + "a3 fetch 3 6; a2 join:n; a2 commit:n 6; skipped",
+		"skips records":                expired + "a3 fetch 3 6; skipped; " + rejoins + "skipped!; reset; skipped",
+		"skips after a restart":        member + "restart; reset; a3 fetch 3 6; a2 commit:m 6; a2 join:m; a2 commit:m 6; skipped!",
+		"continues after the fixtures": cut + "pause; pause; fixtures; reset; a3 fetch 3 6; " + rejoins + "skipped",
+		"commits without its id":       cut + "a2 heartbeat:m; a3 set 3; a2 set 3!; reset; a4 commit:m 3; a4 set 3!",
+		"skips without its id":         expired + "a3 fetch 3 6; a2 commit:m 6; a2 set 6; skipped!; b1 set 6; skipped",
+		"reads the skipped records":    expired + "a3 fetch 3 6; " + rejoins + "a3 fetch 0 6; skipped",
+		"returns to the latest":        expired + "a3 latest 3; a3 fetch 3 6; " + rejoins + "skipped",
+		"returns to a set offset":      expired + "a2 committed 3; a3 fetch 3 6; " + rejoins + "skipped",
+		"seeks after its rebalance":    expired + rejoins + "a3 fetch 3 6; skipped",
+		"seeks in the new log":         expired + "a3 fetch 0 1; a3 fetch 3 6; " + rejoins + "skipped",
+		"new consumer seeks":           expired + "a3 fetch 3 6; a2 join:n; a2 commit:n 6; skipped",
 
 		"busy consumer":            "a1 fetch 0 3; reset; a1 fetch 3!; a1 fetch 3!; a1 fetch 0 5; a1 fetch 3",
 		"paused for two resets":    "a1 fetch 0 3; reset; reset; a1 fetch 2!",
