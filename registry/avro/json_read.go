@@ -23,6 +23,15 @@ type jsonReader struct {
 	depth    int    // of lists and objects around it
 }
 
+// StripComments returns a schema as standard JSON, or "" if its syntax is invalid.
+func StripComments(source string) string {
+	v, err := (&jsonReader{text: source}).readValue()
+	if err != nil {
+		return ""
+	}
+	return v.String()
+}
+
 // fail returns an error that says where the text is wrong.
 func (r *jsonReader) fail(format string, args ...any) error {
 	before := r.text[:min(r.at, len(r.text))]

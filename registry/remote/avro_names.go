@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+
+	"weir/registry/avro"
 )
 
 // FindAvroFile returns the file that defines a type, in the first directory that has one, or "", and the
@@ -57,7 +59,7 @@ type avroNames struct{ defined, used []string }
 func listAvroNames(text string) *avroNames {
 	var root any
 	n := &avroNames{}
-	if json.Unmarshal([]byte(text), &root) == nil {
+	if json.Unmarshal([]byte(avro.StripComments(text)), &root) == nil {
 		n.add(root, "")
 	}
 	return n
