@@ -15,6 +15,7 @@ type loader struct {
 	documents map[string]*document // the imports that were read, by name
 	nodes     map[*value]*node
 	waiting   []waiting
+	refs      []Ref
 	err       error
 }
 
@@ -29,7 +30,11 @@ type waiting struct {
 
 // load returns the schema in a JSON text.
 func load(v *value, imports []schema.Import) (*node, error) {
-	l := &loader{imports: imports, documents: map[string]*document{}, nodes: map[*value]*node{}}
+	return (&loader{imports: imports}).loadRoot(v)
+}
+
+func (l *loader) loadRoot(v *value) (*node, error) {
+	l.documents, l.nodes = map[string]*document{}, map[*value]*node{}
 	if v.kind == nullValue {
 		return nil, fmt.Errorf("%s: a schema must not be null", &place{})
 	}

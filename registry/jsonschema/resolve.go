@@ -58,6 +58,7 @@ func groupWords(group kind, d draft) []string {
 
 // document is a JSON text with schemas that refer to each other.
 type document struct {
+	name  string // of an import
 	root  *value
 	draft draft
 	ids   map[string]target // schemas by id and by anchor, or nil before they are needed
@@ -158,12 +159,25 @@ func (l *loader) resolve(word string, from scope) (*value, scope, error) {
 			return nil, scope{}, err
 		}
 		if imported != nil {
+			l.refs = append(l.refs, Ref{Name: name, In: from.name})
 			return imported.follow(part)
 		}
 	}
 	name, _, _ := strings.Cut(word, "#")
-	return nil, scope{}, &schema.MissingImport{Name: name,
+	return nil, scope{}, &schema.MissingImport{Name: name, In: from.name,
 		Message: fmt.Sprintf("the schema %s is missing: add it to the references, with this name", word)}
+}
+
+// Ref is a $ref to the import Name. It is in the import In, or in the schema itself if that is "".
+type Ref struct{ Name, In string }
+
+// ListRefs returns the references to imports that a valid schema reaches.
+func ListRefs(text string, imports []schema.Import) []Ref {
+	l := &loader{imports: imports}
+	if v, err := readJSON(text); err == nil {
+		_, _ = l.loadRoot(&v) // Parse reports an error
+	}
+	return l.refs
 }
 
 // findImport returns the import or the draft with a name, or nil.
@@ -185,7 +199,7 @@ func (l *loader) findImport(name string, d draft) (*document, error) {
 	if err != nil {
 		return nil, fmt.Errorf("the reference %s is invalid: %w", name, err)
 	}
-	imported := &document{root: &v, draft: d}
+	imported := &document{name: name, root: &v, draft: d}
 	l.documents[name] = imported
 	return imported, imported.readDraft()
 }

@@ -104,7 +104,7 @@ func (im *fileImporter) follow(f *SchemaFile) error {
 			return fmt.Errorf("%w: %w", errInvalidSchema, err)
 		}
 		for _, name := range names {
-			if isFound, err := im.add(f, name); err != nil {
+			if isFound, err := im.add(f, name, f.Path); err != nil {
 				return err
 			} else if !isFound { // an error only if a field needs it: many only define options
 				missing = append(missing, name)
@@ -115,7 +115,7 @@ func (im *fileImporter) follow(f *SchemaFile) error {
 		err := f.parse()
 		if needed, ok := errors.AsType[*schema.MissingImport](err); ok {
 			before := len(f.Needs)
-			if _, err := im.add(f, needed.Name); err != nil {
+			if _, err := im.add(f, needed.Name, im.pathOf(needed.In, f)); err != nil {
 				return err
 			} else if len(f.Needs) > before {
 				continue
@@ -123,6 +123,8 @@ func (im *fileImporter) follow(f *SchemaFile) error {
 			missing = []string{needed.Name}
 		}
 		switch {
+		case err == nil && f.Kind == schema.JSONSchema:
+			return im.checkRefs(f)
 		case err == nil:
 			return nil
 		case missing == nil:
@@ -132,8 +134,40 @@ func (im *fileImporter) follow(f *SchemaFile) error {
 	}
 }
 
-// add adds the schema that f refers to by a name. Like Confluent's serializers, it uses the name as the subject.
-func (im *fileImporter) add(f *SchemaFile, name string) (isFound bool, err error) {
+// pathOf returns the path of an import's file, or else f's. A $ref is relative to the file that has it. That is not
+// always f, because an import's definitions are only parsed with the schema that uses them.
+func (im *fileImporter) pathOf(name string, f *SchemaFile) string {
+	if known := im.byName[name]; known != nil && known.Path != "" {
+		return known.Path
+	}
+	return f.Path
+}
+
+// checkRefs rejects a $ref that means different files in different directories: a registry has one schema per name.
+func (im *fileImporter) checkRefs(f *SchemaFile) error {
+	for _, ref := range jsonschema.ListRefs(f.Text, f.Imports) {
+		known := im.byName[ref.Name]
+		if known == nil || known.Path == "" {
+			continue
+		}
+		meant := FindImport(f.Kind, known.Subject, im.pathOf(ref.In, f), im.dirs)
+		if meant == "" || meant == known.Path {
+			continue
+		}
+		if text, err := ReadSchemaFile(meant); err != nil {
+			return err
+		} else if text != known.Text {
+			return fmt.Errorf(ambiguousName, ref.Name, known.Path, meant)
+		}
+	}
+	return nil
+}
+
+const ambiguousName = "%s refers to both %s and %s: give them different names"
+
+// add adds the schema that f needs for a name in the file from. Like Confluent's serializers, it uses the name as the
+// subject.
+func (im *fileImporter) add(f *SchemaFile, name, from string) (isFound bool, err error) {
 	if given := im.byName[name]; given != nil && given.Path == "" {
 		f.need(given)
 		return true, nil
@@ -144,7 +178,7 @@ func (im *fileImporter) add(f *SchemaFile, name string) (isFound bool, err error
 		other.Subject = other.Name
 	} else {
 		other.Name, other.Subject = name, path.Clean(strings.TrimPrefix(name, "file://"))
-		other.Path = FindImport(f.Kind, other.Subject, f.Path, im.dirs)
+		other.Path = FindImport(f.Kind, other.Subject, from, im.dirs)
 	}
 	if other.Path == "" || err != nil {
 		return false, err
@@ -164,7 +198,7 @@ func (im *fileImporter) add(f *SchemaFile, name string) (isFound bool, err error
 		}
 		im.files = append(im.files, other)
 	case known.Path != "" && known.Text != other.Text:
-		return false, fmt.Errorf("%s refers to both %s and %s: give them different names", name, known.Path, other.Path)
+		return false, fmt.Errorf(ambiguousName, name, known.Path, other.Path)
 	case known.Path != "" && known.Parsed == nil:
 		return false, fmt.Errorf("%s and %s need each other, which a registry cannot store: merge them", f.Path, other.Path)
 	}
