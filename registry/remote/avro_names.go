@@ -15,11 +15,21 @@ import (
 // file's first type. A file whose root is the type takes precedence over those that nest it.
 func FindAvroFile(name string, dirs []string) (file, first string, err error) {
 	for _, dir := range dirs {
+		if file, first, err = findAvroFileIn(name, dir); file != "" || err != nil {
+			break
+		}
+	}
+	return file, first, err
+}
+
+// findAvroFileIn searches dirs as if they were one directory.
+func findAvroFileIn(name string, dirs ...string) (file, first string, err error) {
+	var roots, nested []string
+	for _, dir := range dirs {
 		entries, err := os.ReadDir(dir)
 		if err != nil {
 			return "", "", err
 		}
-		var roots, nested []string
 		for _, e := range entries {
 			if e.IsDir() || !strings.EqualFold(filepath.Ext(e.Name()), ".avsc") {
 				continue
@@ -36,18 +46,18 @@ func FindAvroFile(name string, dirs []string) (file, first string, err error) {
 				nested, first = append(nested, path), defined[0]
 			}
 		}
-		if len(roots) == 0 {
-			roots = nested
-		} else {
-			first = name
-		}
-		if len(roots) > 1 {
-			return "", "", fmt.Errorf("type %s is defined in %s: add an import directory with only one of them", name,
-				strings.Join(roots, " and "))
-		}
-		if len(roots) == 1 {
-			return roots[0], first, nil
-		}
+	}
+	if len(roots) == 0 {
+		roots = nested
+	} else {
+		first = name
+	}
+	if len(roots) > 1 {
+		return "", "", fmt.Errorf("type %s is defined in %s: add an import directory with only one of them", name,
+			strings.Join(roots, " and "))
+	}
+	if len(roots) == 1 {
+		return roots[0], first, nil
 	}
 	return "", "", nil
 }

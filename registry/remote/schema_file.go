@@ -37,6 +37,7 @@ type SchemaFile struct {
 	Needs      []*SchemaFile
 	Imports    []schema.Import // what Needs has, also indirectly; of a registered version, also itself
 	Parsed     schema.Schema
+	TypeDirs   []string // where Load looks last for Avro types; none takes precedence over another
 }
 
 // Load reads the file at f.Path, and returns it after the files that it needs. It looks for those in registered, in
@@ -53,7 +54,7 @@ func (f *SchemaFile) Load(dirs []string, registered []*SchemaFile, advice string
 			return nil, fmt.Errorf("cannot read the import directory: %w", err)
 		}
 	}
-	im := fileImporter{dirs: dirs, advice: advice, byName: map[string]*SchemaFile{}}
+	im := fileImporter{dirs: dirs, typeDirs: f.TypeDirs, advice: advice, byName: map[string]*SchemaFile{}}
 	for _, given := range registered {
 		im.byName[given.Name] = given
 		f.need(given)
@@ -86,10 +87,10 @@ func (f *SchemaFile) parse() (err error) {
 
 // fileImporter finds the files that a schema file needs.
 type fileImporter struct {
-	dirs   []string
-	advice string
-	byName map[string]*SchemaFile
-	files  []*SchemaFile // each after those that it needs
+	dirs, typeDirs []string
+	advice         string
+	byName         map[string]*SchemaFile
+	files          []*SchemaFile // each after those that it needs
 }
 
 // errInvalidSchema marks a mistake that no import fixes.
@@ -175,6 +176,9 @@ func (im *fileImporter) add(f *SchemaFile, name, from string) (isFound bool, err
 	other := &SchemaFile{Kind: f.Kind}
 	if f.Kind == schema.Avro {
 		other.Path, other.Name, err = FindAvroFile(name, append(slices.Clip(im.dirs), filepath.Dir(f.Path)))
+		if other.Path == "" && err == nil {
+			other.Path, other.Name, err = findAvroFileIn(name, im.typeDirs...)
+		}
 		other.Subject = other.Name
 	} else {
 		other.Name, other.Subject = name, path.Clean(strings.TrimPrefix(name, "file://"))
