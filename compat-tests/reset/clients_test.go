@@ -40,6 +40,11 @@ func (s *suite) startTools() {
 	}()
 }
 
+// listTopics bypasses the administrator's metadata cache, which can outlast a short test and its reset.
+func (s *suite) listTopics(ctx context.Context, topics ...string) (kadm.TopicDetails, error) {
+	return s.admin.ListTopics(kadm.WithAuthorizedOps(ctx), topics...)
+}
+
 // connect starts the consumer of an existing topic, unless it is running.
 func (s *suite) connect(topic string) {
 	must := func(err error) {

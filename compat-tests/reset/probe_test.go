@@ -124,7 +124,7 @@ func (s *suite) format(records []clients.Record) string {
 }
 
 func (s *suite) probeTopics(ctx context.Context, r result) error {
-	topics, err := s.admin.ListTopics(ctx)
+	topics, err := s.listTopics(ctx)
 	for name, topic := range topics {
 		r["topic "+name] = fmt.Sprintf("%d partitions, %d replicas", len(topic.Partitions), topic.Partitions.NumReplicas())
 	}

@@ -118,7 +118,7 @@ func (s *suite) setOffsets(ctx context.Context, group, topic string, offset int6
 func (s *suite) write(ctx context.Context, topic string, n int) error {
 	var topics kadm.TopicDetails
 	if err := retry(ctx, func() (err error) {
-		topics, err = s.admin.ListTopics(ctx, topic)
+		topics, err = s.listTopics(ctx, topic)
 		return cmp.Or(err, topics.Error())
 	}); err != nil {
 		return err
@@ -161,7 +161,7 @@ func (s *suite) openTransaction(ctx context.Context, topic string) error {
 	commit := kmsg.NewPtrTxnOffsetCommitRequest()
 	commit.TransactionalID, commit.Group, commit.ProducerID, commit.ProducerEpoch = id, auditGroup, record.ProducerID, record.ProducerEpoch
 	commit.Topics = []kmsg.TxnOffsetCommitRequestTopic{{Topic: topic, Partitions: []kmsg.TxnOffsetCommitRequestTopicPartition{{Offset: 1, LeaderEpoch: -1}}}}
-	topics, err := s.admin.ListTopics(ctx, topic)
+	topics, err := s.listTopics(ctx, topic)
 	commit.Topics[0].TopicID = topics[topic].ID
 	response, commitErr := commit.RequestWith(ctx, client)
 	if err = errors.Join(err, commitErr); err != nil {
