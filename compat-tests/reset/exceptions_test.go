@@ -1,7 +1,6 @@
 package reset
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"regexp"
@@ -53,6 +52,10 @@ var exceptions = []exception{
 		"becomes an error that it does not retry (findGroupCoordinatorMetadata in cluster/index.js)"},
 	{`kafkajs`, `(\w+) has exited after .*message.max.bytes`, "$1", "a coordinator that cannot write returns " +
 		"UNKNOWN_SERVER_ERROR for SyncGroup, which it does not retry (onCrash in consumer/index.js)"},
+	{`kafkajs`, `(\w+) has exited after .*Cannot read properties of undefined`, "$1", "it crashes if a topic loses a partition " +
+		"between its assignment and its lookup of offsets (consumer/offsetManager/initializeConsumerOffsets.js)"},
+	{`kafkajs`, `(\w+) repeats records after .*(restart|crash|stop) \d of 3`, "$1", "it learns that its coordinator has moved " +
+		"when a commit fails, and then rejoins instead of retrying (isRebalancing in errors.js)"},
 	{`aiokafka`, `has just deleted (orders|invoices)`, "$1", "it repeats a failed commit without a leader epoch, so its " +
 		"first retry looks like a new commit (commit_offsets in consumer/group_coordinator.py)"},
 	{`kcat`, `(restart|crash|stop) 1 of 1`, "orders invoices", "it exits when all brokers are down (error_cb in kcat.c)"},
@@ -70,6 +73,8 @@ func (s *suite) resetsAllMembers() bool {
 // next probe first waits for their positions.
 var evicts = regexp.MustCompile(`rewind (orders|invoices)`)
 
+var typeError = regexp.MustCompile(`Cannot read properties of undefined`)
+
 // twoRetries is how long aiokafka needs to notice a deletion, and to fail two commits.
 const twoRetries = 300 * time.Millisecond
 
@@ -85,16 +90,14 @@ func (s *suite) symptoms(err error) (symptoms []string) {
 		symptoms = append(symptoms, "has just deleted "+s.deleted)
 	}
 	for topic := range s.consumers {
-		add := func(what string) { symptoms = append(symptoms, fmt.Sprint(topic, " ", what, " after ", s.sinceProbe)) }
-		switch text := fmt.Sprint(err); {
-		case errors.Is(s.receive(s.t.Context(), topic, 0), clients.ErrStopped):
-			add("has exited")
-		case strings.HasPrefix(text, "consumer of "+topic) && (errors.Is(err, context.DeadlineExceeded) || strings.Contains(text, "to have fetch positions")):
-			reads := map[int32]bool{}
-			for _, r := range s.received[topic] {
-				reads[r.Partition] = reads[r.Partition] || s.isOwn(r)
-			}
-			add(fmt.Sprintf("reads partition 0: %t, 1: %t", reads[0], reads[1]))
+		add := func(what string, more ...any) {
+			symptoms = append(symptoms, fmt.Sprint(topic, " ", what, " after ", s.sinceProbe, more))
+		}
+		switch text, stopped := fmt.Sprint(err), s.receive(s.t.Context(), topic, 0); {
+		case errors.Is(stopped, clients.ErrStopped):
+			add("has exited", typeError.FindString(stopped.Error()))
+		case strings.HasPrefix(text, "consumer of "+topic) && errors.Is(err, errRepeats):
+			add("repeats records")
 		}
 	}
 	return symptoms

@@ -20,7 +20,10 @@ import (
 // auditGroup has no members. In the probe, an administrator sets its offset to the end of the fixtures.
 const auditGroup, auditOffset = "audit", 2
 
-var errOnePartition = errors.New(usesOnePartition)
+var (
+	errOnePartition = errors.New(usesOnePartition)
+	errRepeats      = errors.New("it has received a record of this test twice")
+)
 
 // result has what a probe has observed, by subject.
 type result map[string]string
@@ -84,7 +87,13 @@ func (s *suite) probeConsumer(ctx context.Context, topic string, r result) error
 	}
 	err := json.Unmarshal(s.broker.call(s.t, "/groups/describe", fmt.Sprintf(`{"group":%q}`, topic)), &group)
 	r["committed in "+topic] = fmt.Sprintf("%+v", group.Partitions)
-	return cmp.Or(err, s.await(topic, "caught_up"), s.receive(ctx, topic, 0))
+	err = cmp.Or(err, s.await(topic, "caught_up"), s.receive(ctx, topic, 0))
+	for i, record := range s.received[topic] {
+		if s.isOwn(record) && slices.Contains(s.received[topic][:i], record) {
+			return cmp.Or(err, errRepeats)
+		}
+	}
+	return err
 }
 
 // withoutBuffered sorts records by partition, and removes those that were on their way to the application
