@@ -155,8 +155,10 @@ type Assignment struct {
 // leader has ended.
 func (t *Tracker) markAssignments(stable []Assignment) {
 	for _, x := range stable {
-		if t.assignments[groupOf(x.Group)] == nil {
+		if a := t.assignments[groupOf(x.Group)]; a == nil {
 			putWithin(t.limit(), &t.assignments, groupOf(x.Group), &assignment{leader: memberOf(x.Group, x.Leader), topics: x.Topics, partitions: x.Partitions})
+		} else if a.partitions == nil { // a restart has undone a rebalance, but not the metadata that has caused it
+			a.partitions = map[string]int32{}
 		}
 	}
 	maps.DeleteFunc(t.assignments, func(_ group, a *assignment) bool {

@@ -45,3 +45,19 @@ func TestRejoinsAreLimitedForOneNumberOfPartitions(t *testing.T) {
 		}
 	}
 }
+
+// The coordinator has stopped between the leader's join and its assignment, and has loaded the previous generation.
+func TestRejoinAfterAnInterruptedRebalance(t *testing.T) {
+	var tracker Tracker
+	c, two := &Conn{}, map[string]int32{"t": 2}
+	tracker.Leads(c, "g", "m", []string{"t"})
+	tracker.Begin()
+	tracker.End(&Reset{Members: []Member{{"g", "m"}}, Assignments: []Assignment{{"g", "m", []string{"t"}, two}}})
+	for _, want := range []bool{true, false} {
+		if got := tracker.MustRejoin("g", "m", func(string) int32 { return 2 }); got != want {
+			t.Errorf("got %t, want %t", got, want)
+		}
+		tracker.Leads(c, "g", "m", []string{"t"})
+		tracker.Assigned(c, "g", "m", two)
+	}
+}
