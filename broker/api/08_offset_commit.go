@@ -30,6 +30,7 @@ func offsetCommit(s *Server, c *Call, q *kmsg.OffsetCommitRequest) (Response, er
 		s.noteConnection(c.Session, q.Group, q.MemberID)
 	}
 	filter := hooks.beginCommit(c, out, q.Group, q.MemberID)
+	filter.lacksGeneration = q.Generation < 0
 	img := s.Image()
 	kept := q.Topics[:0]
 	for i := range q.Topics {

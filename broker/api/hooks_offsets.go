@@ -69,9 +69,10 @@ func (h hooks) onOffsetsFetched(g *kmsg.OffsetFetchResponseGroup) {
 // commitFilter drops the stale partitions of an OffsetCommit or a TxnOffsetCommit. Such a partition is
 // reported as stored: it has lost a race with the reset, which would have removed it.
 type commitFilter struct {
-	hooks         hooks
-	group, member string
-	out           *commits
+	hooks           hooks
+	group, member   string
+	lacksGeneration bool
+	out             *commits
 }
 
 // beginCommit returns the filter for a request that may commit to the group.
@@ -113,6 +114,7 @@ func filterCommits[P any](f commitFilter, name string, id [16]byte, topic *contr
 func (f commitFilter) commitOf(topic string, index int32, offset int64, epoch int32) stale.Commit {
 	return stale.Commit{
 		Group: f.group, Member: f.member, Partition: stale.Partition{Topic: topic, Index: index}, Offset: offset, Epoch: epoch,
+		LacksGeneration: f.lacksGeneration,
 	}
 }
 

@@ -46,7 +46,9 @@ type Commit struct {
 	Offset    int64
 	Epoch     int32
 	IsMissing bool // the partition does not exist
-	At        time.Time
+	// LacksGeneration means that an empty group accepts it from any member id.
+	LacksGeneration bool
+	At              time.Time
 }
 
 // startAt records that a member has asked for its group's offset, as it does when it gets a partition.
@@ -161,8 +163,9 @@ func (t *Tracker) judge(c *Conn, x Commit, last *lastCommit) Evidence {
 // findOldConsumer returns the evidence that a commit's sender used the group before the reset. Any other
 // sender may be an administrator, who can commit anything.
 func (t *Tracker) findOldConsumer(c *Conn, x Commit, r *reader) Evidence {
-	// aiokafka commits without a member id when it learns that it was removed.
-	if t.survivors[memberOf(x.Group, x.Member)] || x.Member == "" && c.returned == groupOf(x.Group) {
+	// When it learns that it was removed, aiokafka commits without a member id, and kcat without a generation.
+	m := memberOf(x.Group, x.Member)
+	if t.survivors[m] || c.returned == groupOf(x.Group) && (x.Member == "" || x.LacksGeneration && t.hasReturned(m)) {
 		return OldMember
 	}
 	if x.Member == "" && r.groups[x.Group] { // a transaction of a client that sends no member id

@@ -56,9 +56,15 @@ type groupClient struct {
 	client string
 }
 
-// noteReturn records the use of a member id, if a reset has removed that member, or the tracker has never seen it.
+// hasReturned reports whether a member id in use was removed before the last reset ended, or was never seen.
+func (t *Tracker) hasReturned(m member) bool {
+	s := t.sessions[m]
+	return t.logs != nil && (s == nil || !t.survivors[m] && s.joined < t.Generation())
+}
+
+// noteReturn records the use of a member id, if it has returned.
 func (t *Tracker) noteReturn(c *Conn, group string, m member) {
-	if s := t.sessions[m]; t.logs != nil && (s == nil || !t.survivors[m] && s.joined < t.Generation()) {
+	if t.hasReturned(m) {
 		c.returned = groupOf(group)
 		putWithin(t.limit(), &t.returned, groupClient{c.returned, c.client}, true)
 	}

@@ -75,12 +75,13 @@ func play(t *testing.T, story string) {
 			if got = tracker.Fetch(c, id, n[0], now); !got && n[1] > 0 {
 				tracker.Deliver(c, id, n[1], tracker.Generation())
 			}
-		case "commit", "missing", "set": // an offset, and perhaps its epoch
+		case "commit", "missing", "set", "force": // an offset, and perhaps its epoch
 			group := "g"
 			if member == "" && operation != "set" {
 				group = "other"
 			}
 			x := Commit{Group: group, Member: member, Partition: id, Offset: n[0], Epoch: int32(n[1]), IsMissing: operation == "missing", At: now}
+			x.LacksGeneration = operation == "force"
 			got = tracker.Commit(c, x) != None
 		case "fenced": // at an offset, with an epoch
 			tracker.Fenced(c, id, n[0], int32(n[1]))
@@ -121,6 +122,7 @@ func TestStories(t *testing.T) {
 			"a2 commit 3",
 
 		"skips records":                expired + "a3 fetch 3 6; skipped; " + rejoins + "skipped!; reset; skipped",
+		"commits after its removal":    cut + "a2 force:m 3!; a2 join:n; a2 committed -1; a3 fetch 0 3; a2 commit:n 3",
 		"skips after a restart":        member + "restart; reset; a3 fetch 3 6; a2 commit:m 6; a2 join:m; a2 commit:m 6; skipped!",
 		"continues after the fixtures": cut + "pause; pause; fixtures; reset; a3 fetch 3 6; " + rejoins + "skipped",
 		"commits without its id":       cut + "a2 heartbeat:m; a3 set 3; a2 set 3!; reset; a4 commit:m 3; a4 set 3!",
