@@ -96,6 +96,9 @@ func (s *suite) receive(ctx context.Context, topic string, n int) error {
 	}
 	text, _, _ := strings.Cut(err.Error(), "\nthe end of its standard error")
 	s.note("  the consumer of %s reports: %s", topic, text)
+	if strings.Contains(text, "UNKNOWN_TOPIC_ID") {
+		s.sinceProbe = append(s.sinceProbe, topic+" reports UNKNOWN_TOPIC_ID")
+	}
 	return nil
 }
 

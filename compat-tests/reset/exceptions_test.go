@@ -38,6 +38,8 @@ var exceptions = []exception{
 
 	{`franz-go.*`, `delete (orders|invoices)`, "producer",
 		"it never again sends to a topic that it has seen with another id (recreatedFrom in kgo/metadata.go)"},
+	{`franz-go`, `(\w+) has failed after .*delete (orders|invoices).*UNKNOWN_TOPIC_ID`, "$1", "it gives up its partitions if " +
+		"their topic is missing for three seconds after a rebalance (unknownTopicIDRetries in kgo/consumer_group.go)"},
 	{`confluent-kafka-2.8`, `delete (orders|invoices)`, "producer $1",
 		"another id for a topic corrupts the metadata cache of librdkafka 2.4 to 2.8 (its issue 4964)"},
 	{`confluent-kafka.*`, missesTopic, "producer", "it rejects records for a topic that was missing without sending " +
@@ -98,6 +100,8 @@ func (s *suite) symptoms(err error) (symptoms []string) {
 			add("has exited", typeError.FindString(stopped.Error()))
 		case strings.HasPrefix(text, "consumer of "+topic) && errors.Is(err, errRepeats):
 			add("repeats records")
+		case strings.HasPrefix(text, "consumer of "+topic):
+			add("has failed")
 		}
 	}
 	return symptoms
