@@ -64,6 +64,8 @@ func (s saramaGo) consumer(t testing.TB, to Target, group, topic string, c *Cons
 		if session == nil {
 			return errors.New("sarama cannot commit during a rebalance")
 		}
+		// Commit has no result. The second call sends only what a broken connection has left uncommitted.
+		(*session).Commit()
 		(*session).Commit()
 		return nil
 	}
