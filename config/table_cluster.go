@@ -117,6 +117,8 @@ var clusterTable = []Setting{
 	{Name: "internal.metadata.max.batch.size.in.bytes", Type: Int, Default: "8388608",
 		Internal: true,
 		Doc:      "For Kafka's tests: the largest batch of the metadata log."},
+	{Name: "internal.producer.ids.from.zero", Type: Boolean, Default: "false", Honoured: true, Weir: true, Internal: true,
+		Doc: "For Kafka's tests: a new cluster's producer ids begin at 0. Records can then be lost if producers outlive the cluster."},
 	{Name: "kafka.data", Type: String, Null: true, Honoured: true, Weir: true,
 		Rule: &Rule{Words: []string{"again", "keep"}},
 		Doc: "What to do if Kafka has written new records to the same directories after Weir: again " +

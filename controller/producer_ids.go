@@ -89,7 +89,7 @@ func (c *Controller) allocateProducerIDs(
 	if c.cfg.ContinuesKafka && first%branchProducerIDs < producerIDHalf {
 		// Earlier versions of Weir continued Kafka's counter.
 		first = ProducerIDsAfterKafka(in.Image, in.Rand.Uint64()).NextProducerID
-	} else if first == 0 {
+	} else if first == 0 && !c.cfg.Static.Bool("internal.producer.ids.from.zero") {
 		first = firstProducerIDs(in).NextProducerID
 	}
 	if first > math.MaxInt64-producerIDBlock {

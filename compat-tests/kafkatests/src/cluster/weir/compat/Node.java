@@ -55,6 +55,7 @@ final class Node {
             if (!new File(logDir, ".kafka_cleanshutdown").exists()) new File(logDir, ".weir_running").delete();
         }
         List<String> command = new ArrayList<>(List.of(System.getProperty("weir.binary"), "broker", "--set", "cluster.id=" + clusterId));
+        command.addAll(List.of("--set", "internal.producer.ids.from.zero=true")); // ConsoleConsumerTest expects id 0
         settings.forEach((key, value) -> command.addAll(List.of("--set", key + "=" + value)));
         log = dir.resolve("node" + id + ".log").toFile();
         try {
