@@ -53,6 +53,7 @@ type Commit struct {
 
 // startAt records that a member has asked for its group's offset, as it does when it gets a partition.
 func (t *Tracker) startAt(key committer, offset int64) {
+	delete(t.retrying, key.member) // it has finished its commits before it has rejoined
 	last := t.commits[key]
 	last.stored, last.offset, last.doubts = t.Generation(), max(offset, 0), 0
 	putWithin(t.limit(), &t.commits, key, last)
