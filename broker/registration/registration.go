@@ -73,6 +73,7 @@ type Registration struct {
 	// the offset of the metadata that the controller waits for this broker to reach
 	wantedOffset atomic.Int64
 	abandoned    atomic.Bool // the broker stops without a controlled shutdown
+	isRejected   atomic.Bool // the controller's last response was STALE_BROKER_EPOCH
 	// the partitions whose election waits for the length of their log here, or nil
 	awaiting  atomic.Pointer[[]controller.PartitionID]
 	lengths   lengthReports
@@ -328,16 +329,19 @@ func isFull(dirs []partition.DirInfo) bool {
 const lastReportTimeout = time.Second
 
 // runHeartbeats sends heartbeats until ctx is done, and then moves the leadership of partitions to
-// other brokers. It also ends when the broker is no longer registered. As in Kafka, an unregistered
-// broker stays out of the cluster until it is restarted.
+// other brokers. As in Kafka, an unregistered broker stays out of the cluster until it is restarted, but
+// keeps sending heartbeats: the rejection may have come from a second cluster at the controller's address.
 func (r *Registration) runHeartbeats(ctx context.Context) {
 	defer close(r.done)
 	interval := max(r.cfg.Settings.Duration("broker.heartbeat.interval.ms"), time.Millisecond)
 	t := time.NewTimer(steady.Align(interval))
 	defer t.Stop()
-	for registered := true; registered; registered = r.Beat(ctx) {
+	for registered := true; ; registered = r.Beat(ctx) {
 		select {
 		case <-ctx.Done():
+			if !registered {
+				return
+			}
 			// A directory may be missing at the next start. Only this broker knows now which
 			// partitions are in it.
 			last, cancel := handshake.WithTimeout(context.Background(), lastReportTimeout)
@@ -364,10 +368,18 @@ func (r *Registration) Beat(ctx context.Context) (registered bool) {
 	r.sendPlacements(limit)
 	_, err := r.sendHeartbeat(limit, false, controller.LogReport{Lengths: r.logLengths(limit)})
 	if errors.Is(err, protocol.StaleBrokerEpoch) {
-		r.cfg.Log.Error("the broker is no longer registered: it was unregistered, or another "+
-			"process uses its node.id; restart it to register it again",
-			"node", r.cfg.NodeID, "epoch", r.epoch)
+		if !r.isRejected.Swap(true) {
+			r.cfg.Log.Error("the broker is no longer registered: it was unregistered, or another "+
+				"process uses its node.id; restart it to register it again",
+				"node", r.cfg.NodeID, "epoch", r.epoch)
+		}
 		return false
+	}
+	if err != nil && r.isRejected.Load() {
+		return false
+	}
+	if r.isRejected.Swap(false) {
+		r.cfg.Log.Info("the controller accepts this broker's registration again, so it needs no restart")
 	}
 	if err == nil && (r.hasReturnedDir() || r.hasAlteredListeners()) {
 		err = r.register(limit)
