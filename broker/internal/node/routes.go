@@ -40,11 +40,16 @@ func (cl *cluster) storedListeners(stored raft.Copy, others login.ListenerKind) 
 	}
 }
 
-// listenerAt also knows the node whose summons this one has followed, which may not have registered again yet.
+// listenerAt also knows the node whose summons this one has followed, which may not have registered again yet. Until the
+// leader has sent the members, it does not guess for the other addresses that it has learned by joining.
 func (cl *cluster) listenerAt(address string) login.ListenerKind {
-	kind := cl.watcher.ListenerAt(address)
-	if d := cl.cfg.Departure; kind == login.UnknownListener && d != nil && slices.Index(d.Join, address) == 0 {
+	kind, d := cl.watcher.ListenerAt(address), cl.cfg.Departure
+	switch {
+	case kind != login.UnknownListener || d == nil:
+	case slices.Index(d.Join, address) == 0:
 		return d.Listener
+	case len(cl.raft.Servers()) == 0 && !slices.Contains(d.Join, address) && !slices.Contains(cl.watcher.Seeds(), address):
+		return login.PendingListener
 	}
 	return kind
 }
