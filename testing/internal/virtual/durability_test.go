@@ -5,6 +5,8 @@ package virtual
 import (
 	"context"
 	"fmt"
+	"os"
+	"path/filepath"
 	"slices"
 	"testing"
 	"time"
@@ -86,11 +88,12 @@ func TestCatchUpFromMetadataSnapshot(t *testing.T) {
 		c.Sleep(15 * time.Second)
 		c.GrowMetadata(controller, "t")
 		c.Write("t", 3)
+		segments, err := os.ReadDir(filepath.Join(c.logDirs(controller)[0], "__cluster_metadata", "log"))
+		if c.Must(err); segments[0].Name() == "00000000000000000001" {
+			c.Error("the controller still has all entries, so it will send no snapshot")
+		}
 		c.Heal()
 		c.Check()
-		if c.Logged("failed to get log") == 0 {
-			c.Error("the controller still had all entries, so it has sent no snapshot")
-		}
 
 		c.Crash(PowerFailure, behind)
 		c.Start(behind)
