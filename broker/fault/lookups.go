@@ -17,7 +17,8 @@ import (
 //  2. Its connection is open, or was so within lookupGrace.
 //  3. Its connection has asked for the coordinator of the member's group. Or it has asked for no
 //     coordinator, and the member has exactly the topics that existed.
-//  4. It is not superseded, or the member has had it since an earlier join.
+//  4. The member has had it since an earlier join. Or it is not superseded, and unless its connection has
+//     asked for the coordinator, the member has not joined with the same topics before.
 //
 // If members of two groups meet these conditions, it belongs to both, so that no wait succeeds by mistake.
 type lookup struct {
@@ -122,16 +123,18 @@ func (s *Subscriptions) NoteCoordinatorLookup(c *Connection, group string) {
 }
 
 // lookupsOf returns the lookups that belong to a member which joins with these sorted topics.
-func (s *Subscriptions) lookupsOf(r MemberRequest, topics []string, had []*lookup) []*lookup {
+func (s *Subscriptions) lookupsOf(r MemberRequest, topics []string, before subscriber) []*lookup {
 	return slices.DeleteFunc(slices.Clone(s.lookups), func(l *lookup) bool {
+		isNew := !slices.Contains(before.lookups, l)
 		if !isSameClient(l.Client, r.Client) || !containsAll(l.Topics, topics) ||
-			l.conn.IsClosed.Load() && r.At.Sub(l.at) > lookupGrace || l.isSuperseded && !slices.Contains(had, l) {
+			l.conn.IsClosed.Load() && r.At.Sub(l.at) > lookupGrace || l.isSuperseded && isNew {
 			return true
 		}
 		if l.conn.group != "" {
 			return l.conn.group != r.Group
 		}
-		return !containsAll(slices.Sorted(slices.Values(slices.AppendSeq(slices.Clone(topics), maps.Keys(l.missing)))), l.Topics)
+		isRejoin := !before.joinedAt.IsZero() && slices.Equal(before.topics, topics)
+		return isNew && isRejoin || !containsAll(slices.Sorted(slices.Values(slices.AppendSeq(slices.Clone(topics), maps.Keys(l.missing)))), l.Topics)
 	})
 }
 

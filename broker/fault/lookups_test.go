@@ -55,6 +55,10 @@ func TestUnnoticedTopics(t *testing.T) {
 			askForOrders(s, c)
 			join(s, later)
 		}, began, true},
+		"a producer asks before it rejoins": {[]string{"orders"}, nil, func(s *Subscriptions, _ *Connection) {
+			s.NoteLookup(&Connection{}, Lookup{Client: app, Topics: both}, func(topic string) bool { return topic == "orders" }, began)
+			join(s, began)
+		}, began, false},
 		"the previous test's consumer": {both, func(s *Subscriptions, c *Connection) {
 			c.IsClosed.Store(true)
 			s.Reset()

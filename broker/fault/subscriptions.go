@@ -87,8 +87,9 @@ func (s *Subscriptions) NoteMember(c *Connection, r MemberRequest) {
 	if m == nil {
 		return
 	}
+	before := *m
 	if r.Joins {
-		*m = subscriber{joinedOn: c, lookups: m.lookups}
+		*m = subscriber{joinedOn: c}
 	}
 	m.seenOn, m.isRecent = c, true
 	if m.hasLeft = m.hasLeft || r.Leaves; m.hasLeft {
@@ -99,7 +100,7 @@ func (s *Subscriptions) NoteMember(c *Connection, r MemberRequest) {
 		m.addTopics(r.Topics)
 	}
 	if !r.At.IsZero() {
-		m.lookups, m.joinedAt = s.lookupsOf(r, m.topics, m.lookups), r.At
+		m.lookups, m.joinedAt = s.lookupsOf(r, m.topics, before), r.At
 	}
 	if r.Pattern != nil {
 		m.pattern = strings.Clone(*r.Pattern)
