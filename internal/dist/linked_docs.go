@@ -43,12 +43,17 @@ func linkedFiles(page string) ([]string, error) {
 	return files, nil
 }
 
-// filesBelow returns all files in a directory, or a file itself.
+// generated are the directories that running an example leaves in it.
+var generated = []string{"node_modules", "target", "__pycache__", ".mypy_cache", ".pytest_cache", ".ruff_cache"}
+
+// filesBelow returns the source files in a directory, or a file itself.
 func filesBelow(path string) ([]string, error) {
 	var files []string
 	err := filepath.WalkDir(path, func(path string, d fs.DirEntry, err error) error {
 		if err == nil && !d.IsDir() {
 			files = append(files, path)
+		} else if err == nil && slices.Contains(generated, d.Name()) {
+			return fs.SkipDir
 		}
 		return err
 	})
