@@ -26,7 +26,7 @@ type ResetRequest struct {
 	// these topics stay, and the coordinators have to remove their state.
 	Coordinators bool
 	// OnlyBrokerConfigs prepares a reset. It restores the configs that the coordinators depend on,
-	// which are those of the brokers and of their internal topics, and removes nothing.
+	// which are the brokers' and the internal topics' configs, and removes nothing.
 	OnlyBrokerConfigs bool
 	// HighestSchemaID is the highest id in the schema registry's topic. It is stored with
 	// OnlyBrokerConfigs, so that it is durable before the topic is removed.

@@ -65,7 +65,7 @@ func (s *Server) onMember(c *Call, group, member string, joins bool) {
 // trackSession tells the tracker how long a member that loses its connections may return.
 func (h hooks) trackSession(c *Call, group, member string) {
 	var epoch int32
-	// Only a JoinGroup has the timeout. A group's config can raise that of the other protocols to their maximum.
+	// Only a JoinGroup has the timeout. A group's config can raise the other protocols' timeout to its maximum.
 	limit := "group.consumer.max.session.timeout.ms"
 	switch q := c.Body.(type) {
 	case *kmsg.JoinGroupRequest:

@@ -89,6 +89,6 @@ func TestFailedTestShowsOneSummary(t *testing.T) {
 		t.Errorf("want one summary, with the record:\n%s", output)
 	}
 	if n := strings.Count(output, "level=INFO"); n != 1 && !testing.Verbose() {
-		t.Errorf("got %d routine lines, want only that of the start:\n%s", n, output)
+		t.Errorf("got %d routine lines, want only the startup line:\n%s", n, output)
 	}
 }

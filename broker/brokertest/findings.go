@@ -91,6 +91,7 @@ func pause(text string) {
 		out = os.Stderr
 	}
 	_, _ = fmt.Fprintf(out, "%sPress Ctrl-C to end the tests.\n", text) // there is no other place to report to
+	// Unlike an empty select, a timer keeps the runtime from reporting a deadlock.
 	for {
 		time.Sleep(time.Hour)
 	}

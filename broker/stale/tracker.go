@@ -51,7 +51,7 @@ type Tracker struct {
 	conns       map[*Conn]bool     // that have positions
 	open        map[*Conn]bool     // all that are identified
 	faults      map[string]faulted // by client id
-	closed      []*Conn            // those of conns, oldest first
+	closed      []*Conn            // the closed connections in conns, oldest first
 	closedSize  int                // their positions
 	logs        map[Partition]*history
 	survivors   map[member]bool      // of the last reset

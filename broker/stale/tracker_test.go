@@ -13,7 +13,7 @@ import (
 // removal of all members, "restart" for the broker's process, "fixtures" for three records in the next reset,
 // "skipped" to ask whether g has skipped records, or a connection, an operation and numbers. It ends with "!" if it
 // must be found stale. Sessions last three seconds. A connection's name begins with its client id, and ends with ' on
-// the second broker. All members are in group g. Commits without a member are for the group "other", except those of "set".
+// the second broker. All members are in group g. Commits without a member are for the group "other", except with "set".
 func play(t *testing.T, story string) {
 	var tracker Tracker
 	id, now, conns, members := Partition{"t", 0}, time.Unix(1e9, 0), map[string]*Conn{}, []Member{}

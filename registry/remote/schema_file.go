@@ -24,7 +24,7 @@ var Formats = map[schema.Type]schema.Format{schema.Avro: avro.Format{}, schema.P
 var schemaTypes = map[string]schema.Type{"avro": schema.Avro, ".avsc": schema.Avro, "protobuf": schema.Protobuf,
 	".proto": schema.Protobuf, "json": schema.JSONSchema, ".json": schema.JSONSchema}
 
-// TypeOfFile returns the type with a name, or without one, that of the path's extension. It is "" if it is unknown.
+// TypeOfFile returns the named type, or without a name, the type of the path's extension. It is "" if unknown.
 func TypeOfFile(path, name string) schema.Type {
 	return schemaTypes[strings.ToLower(cmp.Or(name, filepath.Ext(path)))]
 }
