@@ -62,6 +62,18 @@ def test_readable_records(kafka_broker: Weir) -> None:
     assert decoded == [("anna", {"order_id": 7}), ("anna", None), (None, None)]
 
 
+def test_failing_registry_is_not_a_missing_schema(
+    kafka_broker: Weir, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    def reject(*_: object) -> None:
+        raise WeirError("Unauthorized")
+
+    kafka_broker.produce("orders", {"order_id": 7})
+    monkeypatch.setattr("weir_testing._broker.request", reject)
+    [found] = kafka_broker.records("orders", readable=True)
+    assert found.readable_value is None
+
+
 def test_decimals_uuids_and_times(kafka_broker: Weir) -> None:
     at = datetime(2025, 1, 31, 12, 30, tzinfo=timezone.utc)
     key = UUID(int=7)

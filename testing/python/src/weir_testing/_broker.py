@@ -7,7 +7,6 @@ import sys
 import uuid
 import warnings
 from collections.abc import Iterable, Mapping, Sequence
-from contextlib import suppress
 from dataclasses import dataclass
 from datetime import datetime
 from types import TracebackType
@@ -459,9 +458,11 @@ class Weir:
     def _parse(self, topic: str, found: list[Any], *, readable: bool) -> list[Record]:
         plain_json = readable
         if readable and self.schema_registry_url:
-            with suppress(WeirError):  # the subject does not exist
+            try:
                 request("GET", f"{self.schema_registry_url}/subjects/{topic}-value/versions")
                 plain_json = False
+            except WeirError as error:  # after any other error, the topic may have a schema
+                plain_json = f"'{topic}-value' not found" in str(error)
         return [parse_record(record, plain_json=plain_json) for record in found]
 
     def _start_stopped(self) -> None:
