@@ -13,6 +13,7 @@ import { dataField, encode, fromControl, fromRest, headerList } from "./records"
 import type { Data, Encoded, FullRecord, Query, Record, RecordOptions, Written } from "./records";
 import { RestProxy } from "./rest";
 
+export { quickConsumerConfig, quickLibrdkafkaConsumerConfig } from "./quick";
 export type { Data, FullRecord, Query, Record, RecordOptions, Written };
 export type { Fault, FaultOptions, Finding, Group, GroupDescription, WaitOptions };
 

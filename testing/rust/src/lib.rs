@@ -9,6 +9,7 @@ mod findings;
 mod group;
 mod log;
 mod process;
+mod quick;
 mod records;
 mod rest;
 
@@ -27,6 +28,7 @@ pub use findings::Finding;
 pub use group::{Group, GroupDescription, GroupPartition, Member};
 use log::Log;
 use process::Process;
+pub use quick::quick_consumer_config;
 pub use records::{FullRecord, NewRecord, NewTopic, Query, Written};
 pub use rest::Record;
 use serde_json::Value;

@@ -12,6 +12,7 @@ from weir_testing._errors import WeirError
 from weir_testing._fault import Fault
 from weir_testing._findings import Finding
 from weir_testing._group import Group, GroupDescription, Member, Position
+from weir_testing._quick import quick_consumer_config, quick_consumer_kwargs
 from weir_testing._records import Record, Written
 
 __all__ = [
@@ -26,4 +27,6 @@ __all__ = [
     "Weir",
     "WeirError",
     "Written",
+    "quick_consumer_config",
+    "quick_consumer_kwargs",
 ]

@@ -116,6 +116,25 @@ public final class Weir implements AutoCloseable {
   }
 
   /**
+   * Returns a new map that shortens the timers of a consumer with the classic group protocol to
+   * 100 ms. Quicker commits leave fewer records to redeliver after a crash.
+   */
+  public static Map<String, Object> quickConsumerConfig() {
+    return quickConsumerConfig("classic");
+  }
+
+  /** Like {@link #quickConsumerConfig()}, for this {@code group.protocol}, which the map does not set. */
+  public static Map<String, Object> quickConsumerConfig(String groupProtocol) {
+    Map<String, Object> config = new TreeMap<>();
+    config.put("auto.commit.interval.ms", "100");
+    config.put("metadata.max.age.ms", "100");
+    if (!groupProtocol.equalsIgnoreCase("consumer")) { // KIP-848 consumers reject it
+      config.put("heartbeat.interval.ms", "100");
+    }
+    return config;
+  }
+
+  /**
    * Returns those of {@code protocol}, {@code mechanism}, {@code username}, {@code password} and
    * {@code ca_file} that apply. The map is empty without {@link Builder#secure}.
    */

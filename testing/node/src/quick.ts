@@ -1,0 +1,19 @@
+/** Returns the options that make a KafkaJS consumer notice a rebalance within 100 ms. It commits without a timer. */
+export function quickConsumerConfig(): { heartbeatInterval: number } {
+  return { heartbeatInterval: 100 };
+}
+
+/**
+ * Returns the configs that shorten the timers of a librdkafka consumer, such as Confluent's, to 100 ms. Quicker
+ * commits leave fewer records to redeliver after a crash.
+ *
+ * @param groupProtocol the consumer's `group.protocol`, which the result does not set
+ */
+export function quickLibrdkafkaConsumerConfig(groupProtocol = "classic"): { [name: string]: number } {
+  return {
+    "auto.commit.interval.ms": 100,
+    "topic.metadata.refresh.interval.ms": 100,
+    "metadata.max.age.ms": 900_000, // the default, which would shrink with the refresh interval
+    ...(groupProtocol.toLowerCase() !== "consumer" && { "heartbeat.interval.ms": 100 }), // KIP-848 consumers reject it
+  };
+}

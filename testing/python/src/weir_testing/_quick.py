@@ -1,0 +1,31 @@
+"""Client configs that shorten the waits which only a consumer controls."""
+
+from __future__ import annotations
+
+from typing import Any
+
+
+def quick_consumer_config(group_protocol: str = "classic") -> dict[str, Any]:
+    """Return a new dict that shortens the timers of a confluent-kafka consumer to 100 ms.
+
+    Quicker commits leave fewer records to redeliver after a crash.
+
+    :param group_protocol: the consumer's ``group.protocol``, which the dict does not set
+    """
+    config = {
+        "auto.commit.interval.ms": 100,
+        "topic.metadata.refresh.interval.ms": 100,
+        "metadata.max.age.ms": 900_000,  # the default, which would shrink with the refresh interval
+    }
+    if group_protocol.lower() != "consumer":  # KIP-848 consumers reject it
+        config["heartbeat.interval.ms"] = 100
+    return config
+
+
+def quick_consumer_kwargs() -> dict[str, Any]:
+    """Like :func:`quick_consumer_config`, for the consumers of kafka-python and aiokafka."""
+    return {
+        "auto_commit_interval_ms": 100,
+        "heartbeat_interval_ms": 100,
+        "metadata_max_age_ms": 100,
+    }

@@ -1,0 +1,20 @@
+//! Client configs that shorten the waits which only a consumer controls.
+
+use std::collections::BTreeMap;
+
+/// Returns the configs that shorten the timers of an rdkafka consumer to 100 ms.
+///
+/// `group_protocol` is the consumer's `group.protocol`, `classic` by default, which the result does
+/// not set. Quicker commits leave fewer records to redeliver after a crash.
+#[must_use]
+pub fn quick_consumer_config(group_protocol: &str) -> BTreeMap<String, String> {
+    let mut config = vec![
+        ("auto.commit.interval.ms", "100"),
+        ("topic.metadata.refresh.interval.ms", "100"),
+        ("metadata.max.age.ms", "900000"), // the default, which would shrink with the refresh interval
+    ];
+    if !group_protocol.eq_ignore_ascii_case("consumer") {
+        config.push(("heartbeat.interval.ms", "100")); // KIP-848 consumers reject it
+    }
+    config.into_iter().map(|(name, value)| (name.into(), value.into())).collect()
+}
