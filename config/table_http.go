@@ -50,6 +50,10 @@ var httpTable = []Setting{
 	{Name: "schema.registry.url", Type: List, Honoured: true, Weir: true, Rule: &registryURLs,
 		Doc: "The schema registry with which the web console decodes records, such as " +
 			"http://registry:8081. Several URLs are tried in turn."},
+	{Name: "test.timing", Type: String, Default: "kafka", Honoured: true, Weir: true,
+		Rule: &Rule{Words: []string{"kafka", "quick"}},
+		Doc: "For tests: with quick, an idle consumer's Fetch ends early, and consumer, share and streams " +
+			"groups have short intervals unless you set them. --ephemeral sets quick."},
 }
 
 var (

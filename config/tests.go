@@ -1,5 +1,7 @@
 package config
 
+import "strings"
+
 // ForTests returns the settings that are faster for tests than Kafka's defaults. With them, a new
 // group does not wait three seconds for more members, and the broker does not wait for the disk.
 func ForTests() map[string]string {
@@ -10,4 +12,20 @@ func ForTests() map[string]string {
 		"log.scrub.interval.ms":            "0",
 		"fsync.enable":                     "false",
 	}
+}
+
+// HasQuickTiming reports whether the broker shortens the waits that it controls, for tests.
+func (s *Static) HasQuickTiming() bool { return strings.EqualFold(s.String("test.timing"), "quick") }
+
+// GroupTimerMs returns a broker config for groups in milliseconds. Quick timing removes the delays of
+// assignments that the user has not set, as far as their lower bounds allow.
+func (l *Layers) GroupTimerMs(name string) int64 {
+	if l.Static.HasQuickTiming() && !l.IsSet(name) {
+		if kind, ok := strings.CutSuffix(name, ".assignment.interval.ms"); ok {
+			return l.Int64(kind + ".min.assignment.interval.ms")
+		} else if name == "group.streams.initial.rebalance.delay.ms" {
+			return 0
+		}
+	}
+	return l.Int64(name)
 }

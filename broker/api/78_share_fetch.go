@@ -104,8 +104,16 @@ func shareFetch(s *Server, c *Call, q *kmsg.ShareFetchRequest) (Response, error)
 	}
 	deadline := c.Received.Add(wait)
 	o.maxWait, o.fetch.Stop = wait, make(chan struct{})
+	isQuick := s.isQuickPoll(q.MinBytes, wait)
 	return &Pending{Held: o.Held(), Poll: o, Wait: func(ctx context.Context) (Response, error) {
-		o.fetch.Wait(ctx, deadline.Sub(s.Now()))
+		d := deadline.Sub(s.Now())
+		if isQuick {
+			s.quickPolls.Add(1)
+			defer s.quickPolls.Add(-1)
+			d = min(d, s.quickInterval())
+			o.fetch.Extend = func() time.Duration { return s.extendQuickPoll(kmsg.ShareFetch, deadline) }
+		}
+		o.fetch.Wait(ctx, d)
 		resp := call.respond(finish)
 		if p, ok := resp.(*Pending); ok {
 			return p.Wait(ctx)

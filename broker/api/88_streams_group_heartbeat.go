@@ -64,6 +64,7 @@ func streamsGroupHeartbeat(s *Server, c *Call, q *kmsg.StreamsGroupHeartbeatRequ
 			s.createStreamsTopics(session, quota, reply)
 		}
 		hooks.onGroupResponse(q.Group, q, reply.Response)
+		s.shortenHeartbeat(q.Group, reply.Response)
 		return reply.Response
 	}), nil
 }

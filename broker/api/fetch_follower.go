@@ -11,19 +11,7 @@ import (
 
 // followerState is what a connection keeps for a follower (decision 0033).
 type followerState struct {
-	interrupt    chan struct{} // nil until an interruptible Fetch; set by the goroutine that reads requests
-	fetchSession atomic.Int32  // the last one that it has created
-}
-
-// IsInterruptible reports whether the connection has sent a Fetch that Interrupt would end.
-func (s *Session) IsInterruptible() bool { return s.follower.interrupt != nil }
-
-// Interrupt ends the wait of a Fetch with protocol.Interruptible, if there is one.
-func (s *Session) Interrupt() {
-	select {
-	case s.follower.interrupt <- struct{}{}:
-	default:
-	}
+	fetchSession atomic.Int32 // the last one that it has created
 }
 
 func (o *fetchOp) readOptions(q *kmsg.FetchRequest) {
@@ -31,17 +19,9 @@ func (o *fetchOp) readOptions(q *kmsg.FetchRequest) {
 	if o.follower {
 		o.options = protocol.FollowerOptionsOf(q)
 	}
-	if o.options&protocol.Interruptible == 0 {
-		return
-	}
-	state := &o.session.follower
-	if state.interrupt == nil {
-		state.interrupt = make(chan struct{}, 1)
-	}
-	o.interrupt = state.interrupt
-	select {
-	case <-o.interrupt: // it came too late for the previous request
-	default:
+	o.isQuick = !o.follower && o.s.isQuickPoll(q.MinBytes, o.maxWait)
+	if o.isQuick || o.options&protocol.Interruptible != 0 {
+		o.interrupt = o.session.allowInterrupt(o.follower)
 	}
 }
 

@@ -46,6 +46,21 @@ func TestOnlyTaggedFollowersAreInterrupted(t *testing.T) {
 	}
 }
 
+func TestQuickTimingSparesFollowers(t *testing.T) {
+	for replica, want := range map[int32]bool{-1: true, 2: false} {
+		synctest.Test(t, func(t *testing.T) {
+			b := newFetchBed(t)
+			b.s.QuickTiming = true
+			f := b.send(&Session{Principal: "User:a"}, longPoll(b, replica), nil)
+			time.Sleep(2 * minQuickInterval) // virtual
+			if f.isDone() != want {
+				t.Errorf("replica id %d: the request has ended early: %v, want %v", replica, !want, want)
+			}
+			time.Sleep(2 * time.Second) // virtual; outlasts the request
+		})
+	}
+}
+
 type closedPeer struct{}
 
 func (closedPeer) HasClosed() bool { return true }

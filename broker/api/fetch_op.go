@@ -60,6 +60,7 @@ type fetchOp struct {
 	timer      *time.Timer
 	check      fetchCheck
 	maxWait    time.Duration
+	isQuick    bool        // see quick_timing.go
 	mustEnd    atomic.Bool // set by EndWait
 	// idleDeadline replaces the deadline until a partition changes, unless it is zero.
 	idleDeadline time.Time
@@ -321,6 +322,11 @@ func (o *fetchOp) signal() {
 // client disconnects. Then it reads the partitions again.
 func (o *fetchOp) wait(ctx context.Context, deadline time.Time) {
 	d := cmp.Or(o.idleDeadline, deadline).Sub(o.s.Now())
+	if o.isQuick {
+		o.s.quickPolls.Add(1)
+		defer o.s.quickPolls.Add(-1)
+		d = min(d, o.s.quickInterval())
+	}
 	if o.timer == nil {
 		o.timer = time.NewTimer(d)
 	} else {
@@ -339,11 +345,11 @@ func (o *fetchOp) wait(ctx context.Context, deadline time.Time) {
 				o.timer.Reset(deadline.Sub(o.s.Now()))
 			}
 		case <-o.timer.C:
-			waiting = false
+			waiting = o.extendWait(deadline)
 		case <-o.hooks.refetch:
 			waiting = false
 		case <-o.interrupt:
-			waiting = false
+			waiting = o.extendWait(deadline)
 		case <-ctx.Done():
 			waiting = false
 		}

@@ -267,6 +267,7 @@ func (s *Server) askAsMember(
 	return a.respond(func(outcomes []operationResult) Response {
 		if o := &outcomes[0]; o.code == protocol.None {
 			hooks.onGroupResponse(id, q, o.response)
+			s.shortenHeartbeat(id, o.response)
 			return o.response
 		}
 		return failed(outcomes[0].code)

@@ -51,6 +51,9 @@ func (s *Server) HandleWithFaults(ctx context.Context, e *Entry, c *Call) (Respo
 	return x.end(resp, err)
 }
 
+// hasFault reports whether a fault can hit or count requests of a type now.
+func (s *Server) hasFault(key kmsg.Key) bool { return s.Faults.Load().HasFault(key) }
+
 // describe sets and returns x.request.
 func (x *injection) describe(partitions iter.Seq2[string, int32]) *fault.Request {
 	x.request = fault.Request{

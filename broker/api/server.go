@@ -65,6 +65,7 @@ type Server struct {
 	Telemetry   *telemetry.Clients
 
 	FetchMaxBytes int32 // fetch.max.bytes
+	QuickTiming   bool  // test.timing=quick: see quick_timing.go
 	// Budget limits the memory of responses. With it, a Sink also gets pieces with a record.Source.
 	// Nil means no limit.
 	Budget *budget.Budget
@@ -138,7 +139,8 @@ type Server struct {
 
 	streamsTopics streamsTopics
 	fetchChecks   fetchChecks
-	fetchOps      bySize // not global: channels and timers cannot leave a synctest bubble
+	fetchOps      bySize       // not global: channels and timers cannot leave a synctest bubble
+	quickPolls    atomic.Int32 // those that wait now: see quickInterval
 	// memberSessions has a *Session for each open connection that group members use.
 	memberSessions sync.Map
 }
@@ -200,6 +202,7 @@ type Session struct {
 	commits      commitHistory
 	olderTurns   olderTurns
 	follower     followerState
+	interrupt    interruptState
 	members      connectionMembers
 	hooks        sessionHooks
 	usedVersion0 bool // of ApiVersions, which helps to recognize the client

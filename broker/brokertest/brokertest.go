@@ -101,6 +101,9 @@ func gather(opts []Option) *options {
 		Set(name, value)(o)
 	}
 	Set("control.enable", "true")(o)
+	if !inBubble() { // in virtual time, waits cost nothing, but requests do
+		Set("test.timing", "quick")(o)
+	}
 	for _, opt := range opts {
 		opt(o)
 	}

@@ -21,7 +21,7 @@ import (
 // plainConn is one connection that sends nothing by itself, unlike a client.
 type plainConn struct {
 	t *testing.T
-	*net.TCPConn
+	net.Conn
 }
 
 func dialPlain(t *testing.T, b *broker.Broker) plainConn {
@@ -34,7 +34,7 @@ func dialPlain(t *testing.T, b *broker.Broker) plainConn {
 	if err := c.SetDeadline(time.Now().Add(timeout)); err != nil {
 		t.Fatal(err)
 	}
-	return plainConn{t, c.(*net.TCPConn)}
+	return plainConn{t, c}
 }
 
 func (c plainConn) send(q kmsg.Request) {
@@ -75,7 +75,7 @@ func (c plainConn) receive(q kmsg.Request) kmsg.Response {
 // hangUp returns when the broker has closed its end too.
 func (c plainConn) hangUp() {
 	c.t.Helper()
-	if err := c.CloseWrite(); err != nil {
+	if err := c.Conn.(*net.TCPConn).CloseWrite(); err != nil {
 		c.t.Fatal(err)
 	}
 	if _, err := io.Copy(io.Discard, c); err != nil {
@@ -102,6 +102,34 @@ var longSessions = []Option{
 // heartbeater sends a member's heartbeat on a connection.
 type heartbeater func(plainConn) protocol.Code
 
+// heartbeatOf returns the heartbeat of a subscriber of the topic a in a consumer, share or streams group.
+func heartbeatOf(kind, group, member string, epoch int32) kmsg.Request {
+	switch kind {
+	case "consumer":
+		q := kmsg.NewPtrConsumerGroupHeartbeatRequest()
+		q.Version, q.Group, q.MemberID, q.MemberEpoch, q.InstanceID = 1, group, member, epoch, &member
+		if epoch == 0 {
+			q.RebalanceTimeoutMillis, q.SubscribedTopicNames = 600_000, []string{"a"}
+			q.Topics = []kmsg.ConsumerGroupHeartbeatRequestTopic{}
+		}
+		return q
+	case "share":
+		return &kmsg.ShareGroupHeartbeatRequest{Version: 1, GroupID: group, MemberID: member,
+			MemberEpoch: epoch, SubscribedTopicNames: []string{"a"}}
+	}
+	q := kmsg.NewPtrStreamsGroupHeartbeatRequest()
+	q.Group, q.MemberID, q.MemberEpoch = group, member, epoch
+	if epoch == 0 {
+		q.RebalanceTimeoutMillis, q.ProcessID = 600_000, &member
+		q.ActiveTasks, q.StandbyTasks, q.WarmupTasks = []kmsg.TaskIDs{}, []kmsg.TaskIDs{}, []kmsg.TaskIDs{}
+		q.Topology = &kmsg.StreamsGroupHeartbeatRequestTopology{}
+		q.Topology.Subtopologies = slices.Grow(q.Topology.Subtopologies, 1)[:1]
+		q.Topology.Subtopologies[0].SubtopologyID = "0"
+		q.Topology.Subtopologies[0].SourceTopics = []string{"a"}
+	}
+	return q
+}
+
 // joinAs joins a group of a type, as a static member if the type has those.
 func joinAs(c plainConn, kind, group, member string) heartbeater {
 	c.t.Helper()
@@ -120,32 +148,15 @@ func joinAs(c plainConn, kind, group, member string) heartbeater {
 			if code, next = r.ErrorCode, r.Generation; code == 0 {
 				id = r.MemberID
 			}
-		case "consumer":
-			q := kmsg.NewPtrConsumerGroupHeartbeatRequest()
-			q.Version, q.Group, q.MemberID, q.MemberEpoch, q.InstanceID = 1, group, id, epoch, &member
-			if epoch == 0 {
-				q.RebalanceTimeoutMillis, q.SubscribedTopicNames = 600_000, []string{"a"}
-				q.Topics = []kmsg.ConsumerGroupHeartbeatRequestTopic{}
+		default:
+			switch r := c.call(heartbeatOf(kind, group, id, epoch)).(type) {
+			case *kmsg.ConsumerGroupHeartbeatResponse:
+				code, next = r.ErrorCode, r.MemberEpoch
+			case *kmsg.ShareGroupHeartbeatResponse:
+				code, next = r.ErrorCode, r.MemberEpoch
+			case *kmsg.StreamsGroupHeartbeatResponse:
+				code, next = r.ErrorCode, r.MemberEpoch
 			}
-			r := c.call(q).(*kmsg.ConsumerGroupHeartbeatResponse)
-			code, next = r.ErrorCode, r.MemberEpoch
-		case "share":
-			r := c.call(&kmsg.ShareGroupHeartbeatRequest{Version: 1, GroupID: group, MemberID: id,
-				MemberEpoch: epoch, SubscribedTopicNames: []string{"a"}}).(*kmsg.ShareGroupHeartbeatResponse)
-			code, next = r.ErrorCode, r.MemberEpoch
-		case "streams":
-			q := kmsg.NewPtrStreamsGroupHeartbeatRequest()
-			q.Group, q.MemberID, q.MemberEpoch = group, id, epoch
-			if epoch == 0 {
-				q.RebalanceTimeoutMillis, q.ProcessID = 600_000, &member
-				q.ActiveTasks, q.StandbyTasks, q.WarmupTasks = []kmsg.TaskIDs{}, []kmsg.TaskIDs{}, []kmsg.TaskIDs{}
-				q.Topology = &kmsg.StreamsGroupHeartbeatRequestTopology{}
-				q.Topology.Subtopologies = slices.Grow(q.Topology.Subtopologies, 1)[:1]
-				q.Topology.Subtopologies[0].SubtopologyID = "0"
-				q.Topology.Subtopologies[0].SourceTopics = []string{"a"}
-			}
-			r := c.call(q).(*kmsg.StreamsGroupHeartbeatResponse)
-			code, next = r.ErrorCode, r.MemberEpoch
 		}
 		if code == 0 {
 			epoch = next

@@ -210,10 +210,10 @@ func (g *Groups) machineConfig(img *controller.Image) *group.Config {
 	common := group.GroupConfig{
 		ConsumerSessionMs:    number("group.consumer.session.timeout.ms"),
 		ConsumerHeartbeatMs:  number("group.consumer.heartbeat.interval.ms"),
-		ConsumerAssignmentMs: number("group.consumer.assignment.interval.ms"),
+		ConsumerAssignmentMs: int32(l.GroupTimerMs("group.consumer.assignment.interval.ms")),
 		ShareSessionMs:       number("group.share.session.timeout.ms"),
 		ShareHeartbeatMs:     number("group.share.heartbeat.interval.ms"),
-		ShareAssignmentMs:    number("group.share.assignment.interval.ms"),
+		ShareAssignmentMs:    int32(l.GroupTimerMs("group.share.assignment.interval.ms")),
 		Streams:              streamsSettings(&l),
 	}
 	return &group.Config{
@@ -228,6 +228,7 @@ func (g *Groups) machineConfig(img *controller.Image) *group.Config {
 		ConsumerAssignors:       l.List("group.consumer.assignors"),
 		ConsumerMigrationPolicy: strings.ToLower(l.String("group.consumer.migration.policy")),
 		ConsumerRegexRefreshMs:  number("group.consumer.regex.refresh.interval.ms"),
+		ConsumerRegexIsEager:    g.leadership.settings.HasQuickTiming(),
 		ShareMaxSize:            number("group.share.max.size"),
 		ShareRetryMs:            number("group.share.initialize.retry.interval.ms"),
 		ShareAssignors:          l.List("group.share.assignors"),

@@ -136,7 +136,7 @@ func (g *ShareGroups) groupConfig(id string) *delivery.GroupConfig {
 func groupSetting(l *config.Layers, own map[string]string, name, common string) int64 {
 	n, err := strconv.ParseInt(strings.TrimSpace(own[name]), 10, 32)
 	if err != nil {
-		return l.Int64(common)
+		return l.GroupTimerMs(common)
 	}
 	kind, rest, _ := strings.Cut(name, ".")
 	return max(l.Int64("group."+kind+".min."+rest), min(n, l.Int64("group."+kind+".max."+rest)))

@@ -14,8 +14,8 @@ func streamsSettings(l *config.Layers) group.StreamsConfig {
 	return group.StreamsConfig{
 		SessionMs:      number("session.timeout.ms"),
 		HeartbeatMs:    number("heartbeat.interval.ms"),
-		AssignmentMs:   number("assignment.interval.ms"),
-		InitialDelayMs: number("initial.rebalance.delay.ms"),
+		AssignmentMs:   int32(l.GroupTimerMs("group.streams.assignment.interval.ms")),
+		InitialDelayMs: int32(l.GroupTimerMs("group.streams.initial.rebalance.delay.ms")),
 		TaskOffsetMs:   number("task.offset.interval.ms"),
 		RecoveryLag:    l.Int64("group.streams.acceptable.recovery.lag"),
 		Standbys:       number("num.standby.replicas"),

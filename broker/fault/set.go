@@ -56,6 +56,11 @@ func (s *Set) Load() *State {
 // IsActive reports whether there are faults or observers.
 func (s *State) IsActive() bool { return s != nil && len(s.armed)+len(s.observers) > 0 }
 
+// HasFault reports whether a fault can still hit or count requests of a type.
+func (s *State) HasFault(key kmsg.Key) bool {
+	return s != nil && slices.ContainsFunc(s.armed, func(f *Fault) bool { return f.hasKey(int16(key)) })
+}
+
 // Refetch returns a channel that is closed when a Fetch or ShareFetch that began in this state must
 // return without records, so that a new fault or observer sees the client's next one.
 func (s *State) Refetch() <-chan struct{} {

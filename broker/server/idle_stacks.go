@@ -57,6 +57,7 @@ func (s *Server) nextReadyConn() *conn {
 func (s *Server) waitForRequest(c *conn) {
 	c.reader.waitUntilReadable()
 	if c.isNextBlocked() { // waiting in serve would double the stack
+		c.session.InterruptFor(c.reader.bufferedKey())
 		s.memory.blocked.Add(1)
 		ok := c.waitForPending()
 		s.memory.blocked.Add(-1)

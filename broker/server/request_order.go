@@ -48,13 +48,13 @@ func (c *conn) waitForTurn() bool {
 		c.logEnd(err)
 		return false
 	}
+	c.session.InterruptFor(next) // also if it may overlap, because its response would wait
 	return mayOverlap(c.lastPending, next) || c.waitForPending()
 }
 
 // waitForPending waits until no response is pending. It returns false if there will be no further
 // request.
 func (c *conn) waitForPending() bool {
-	c.session.Interrupt()
 	c.queue.setDraining(true)
 	ok := c.waitForQueue()
 	c.queue.setDraining(false)

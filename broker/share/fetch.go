@@ -32,6 +32,8 @@ type Fetch struct {
 	Refetch <-chan struct{}
 	// Stop is closed when Wait must end as if its time had passed. It may be nil.
 	Stop chan struct{}
+	// Extend returns how much longer to wait, whenever the time of Wait has passed. It may be nil.
+	Extend func() time.Duration
 	// Memory limits the records that are kept in memory. It may be nil.
 	Memory record.Allowance
 
@@ -341,6 +343,12 @@ func (f *Fetch) Wait(ctx context.Context, d time.Duration) {
 			}
 			f.enqueue()
 		case <-timer.C:
+			if f.Extend != nil {
+				if d := f.Extend(); d > 0 {
+					timer.Reset(d)
+					continue
+				}
+			}
 			f.readLast()
 			return
 		case <-f.Stop:

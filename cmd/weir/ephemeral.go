@@ -74,6 +74,7 @@ func (e *ephemeralBroker) addDefaults(given []config.Source) (_ []config.Source,
 		"rest.listeners":  "http://127.0.0.1:0",
 		"reset.enable":    "true",
 		"control.enable":  "true",
+		"test.timing":     "quick",
 	}
 	maps.Copy(defaults, config.ForTests())
 	isGiven := func(key string) bool {

@@ -16,6 +16,7 @@ type Config struct {
 	ConsumerAssignors       []string // group.consumer.assignors, the first is the default
 	ConsumerMigrationPolicy string   // group.consumer.migration.policy, lower case
 	ConsumerRegexRefreshMs  int32    // group.consumer.regex.refresh.interval.ms
+	ConsumerRegexIsEager    bool     // no pause between two resolutions, for test.timing=quick
 
 	ShareMaxSize   int32    // group.share.max.size
 	ShareRetryMs   int32    // group.share.initialize.retry.interval.ms

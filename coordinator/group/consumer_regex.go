@@ -64,7 +64,7 @@ func (o *change) updateRegex() (regexChange, *refusal) {
 		return status, nil
 	}
 	version, when := c.lastResolved()
-	if when > 0 && isRecent(o.now, when, regexPauseMs+1) {
+	if when > 0 && !o.machine.cfg.ConsumerRegexIsEager && isRecent(o.now, when, regexPauseMs+1) {
 		return status, nil
 	}
 	want := maps.Clone(c.regexes)

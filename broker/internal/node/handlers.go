@@ -127,6 +127,7 @@ func (sv *serving) newAPI() *api.Server {
 			sv.settings.Int("max.incremental.fetch.session.cache.slots"),
 			newID),
 		FetchMaxBytes: int32(sv.settings.Int("fetch.max.bytes")),
+		QuickTiming:   sv.settings.HasQuickTiming(),
 		Telemetry: telemetry.New(telemetry.Config{
 			MaxBytes: sv.settings.Int("telemetry.max.bytes"),
 			Now:      sv.cfg.Now,

@@ -1,0 +1,245 @@
+package brokertest
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"weir/protocol"
+)
+
+const quickInterval = 100 * time.Millisecond
+
+var quickTiming = Set("test.timing", "quick")
+
+// timed is a connection to a broker with the topic "a", in virtual time, where durations are exact.
+type timed struct {
+	plainConn
+	kafka *Controller
+	dial  func() plainConn
+}
+
+func runTimed(t *testing.T, name string, opts []Option, test func(*testing.T, timed)) {
+	t.Run(name, func(t *testing.T) {
+		t.Parallel()
+		synctest.Test(t, func(t *testing.T) {
+			network := NewNetwork(t)
+			b := Start(t, append([]Option{WithNetwork(network), Set("offsets.topic.num.partitions", "1"),
+				Set("share.coordinator.state.topic.num.partitions", "1")}, opts...)...)
+			dial := func() plainConn {
+				conn, err := network.Dial(t.Context(), "tcp", b.Addr())
+				if err != nil {
+					t.Fatal(err)
+				}
+				return plainConn{t, conn}
+			}
+			c := timed{dial(), Control(t, b), dial}
+			c.kafka.CreateTopic(Topic{Name: "a", Partitions: 2})
+			test(t, c)
+		})
+	})
+}
+
+// wantWait sends a request, calls meanwhile unless it is nil, and checks when the response arrives.
+func (c timed) wantWait(what string, q kmsg.Request, meanwhile func(), want time.Duration) {
+	c.t.Helper()
+	began := time.Now()
+	c.send(q)
+	if synctest.Wait(); meanwhile != nil {
+		meanwhile()
+	}
+	if c.receive(q); time.Since(began).Truncate(time.Millisecond) != want {
+		c.t.Errorf("%s: the response took %v, want %v", what, time.Since(began), want)
+	}
+}
+
+func idleFetch(wait time.Duration, minBytes int32) *kmsg.FetchRequest {
+	q := kmsg.NewPtrFetchRequest()
+	q.Version, q.ReplicaID, q.MinBytes, q.MaxWaitMillis = 12, -1, minBytes, int32(wait.Milliseconds())
+	q.Topics = []kmsg.FetchRequestTopic{{Topic: "a", Partitions: []kmsg.FetchRequestTopicPartition{kmsg.NewFetchRequestTopicPartition()}}}
+	return q
+}
+
+func TestTimingOfFetch(t *testing.T) {
+	const wait = 5 * time.Second
+	for name, opts := range map[string][]Option{"virtual time": nil, "kafka": {quickTiming, Set("test.timing", "kafka")}} {
+		runTimed(t, name, opts, func(_ *testing.T, c timed) {
+			c.wantWait("idle", idleFetch(wait, 1), func() { c.send(&kmsg.MetadataRequest{}) }, wait)
+		})
+	}
+	runTimed(t, "quick", []Option{quickTiming}, func(_ *testing.T, c timed) {
+		c.wantWait("idle", idleFetch(wait, 1), nil, quickInterval)
+		c.wantWait("a short wait", idleFetch(time.Millisecond, 1), nil, time.Millisecond)
+		c.wantWait("kafka-go's wait", idleFetch(10*time.Second, 1), nil, quickInterval)
+		c.wantWait("above all defaults", idleFetch(11*time.Second, 1), nil, 11*time.Second)
+		for _, next := range []kmsg.Request{&kmsg.MetadataRequest{}, &kmsg.ProduceRequest{Version: 7, Acks: 1}} {
+			c.wantWait("before another request", idleFetch(wait, 1), func() { c.send(next) }, 0)
+			c.receive(next)
+			c.wantWait("with min.bytes", idleFetch(wait, 2), func() { c.send(next) }, wait)
+			c.receive(next)
+		}
+		second := idleFetch(wait, 1)
+		c.wantWait("before another Fetch", idleFetch(wait, 1), func() { c.send(second) }, quickInterval)
+	})
+}
+
+func TestManyIdleConsumersPollLessOften(t *testing.T) {
+	runTimed(t, "quick", []Option{quickTiming}, func(_ *testing.T, c timed) {
+		for range 100 {
+			c.dial().send(idleFetch(time.Second, 1))
+		}
+		synctest.Wait()
+		c.wantWait("beside 100 others", idleFetch(time.Second, 1), nil, 240*time.Millisecond)
+		synctest.Wait()
+		c.wantWait("after the others", idleFetch(time.Second, 1), nil, quickInterval)
+	})
+}
+
+func TestFaultsRestoreKafkasWait(t *testing.T) {
+	const wait = 5 * time.Second
+	check := func(c timed, key string, request func() kmsg.Request) {
+		var f *Injected
+		inject := func(keys ...string) func() {
+			return func() {
+				f = c.kafka.Inject(Fault{Keys: keys, Count: true})
+				f.Optional = true
+			}
+		}
+		c.wantWait("a fault on another type", request(), inject("Produce"), quickInterval)
+		c.wantWait("a fault during the wait", request(), inject(key), wait)
+		c.wantWait("a fault before the wait", request(), nil, wait)
+		c.wantWait("a removed fault", request(), func() { f.Remove() }, quickInterval)
+		c.kafka.Inject(Fault{Keys: []string{key}, Delay: time.Second})
+		c.wantWait("a fault's last hit", request(), nil, time.Second+quickInterval)
+		c.wantWait("a fault on all types", request(), inject(), wait)
+	}
+	runTimed(t, "Fetch", []Option{quickTiming}, func(_ *testing.T, c timed) {
+		check(c, "Fetch", func() kmsg.Request { return idleFetch(wait, 1) })
+		c.wantWait("before another request", idleFetch(wait, 1), func() { c.send(&kmsg.MetadataRequest{}) }, wait)
+	})
+	runTimed(t, "ShareFetch", append(longSessions, quickTiming), func(_ *testing.T, c timed) {
+		s := &shareSession{plainConn: c.plainConn}
+		s.topic = c.call(&kmsg.MetadataRequest{Version: 12}).(*kmsg.MetadataResponse).Topics[0].TopicID
+		heartbeat := joinAs(c.plainConn, "share", "s", "m")
+		for range 3 {
+			time.Sleep(time.Second) // virtual; the group initializes its partitions
+			heartbeat(c.plainConn)
+			c.call(s.request(0))
+		}
+		q := s.request(wait)
+		q.MinBytes = 2
+		c.wantWait("with min.bytes", q, nil, wait)
+		check(c, "ShareFetch", func() kmsg.Request { return s.request(wait) })
+	})
+}
+
+// join adds a member to the group g of a kind. It returns the heartbeat interval in milliseconds, and the
+// member's epoch, which is the epoch of the latest assignment.
+func (c timed) join(kind, member string) (interval, epoch int32) {
+	c.t.Helper()
+	for range 100 {
+		c.call(&kmsg.FindCoordinatorRequest{CoordinatorKey: "g"})
+		switch r := c.call(heartbeatOf(kind, "g", member, 0)).(type) {
+		case *kmsg.ConsumerGroupHeartbeatResponse:
+			interval, epoch = r.HeartbeatIntervalMillis, r.MemberEpoch
+		case *kmsg.ShareGroupHeartbeatResponse:
+			interval, epoch = r.HeartbeatIntervalMillis, r.MemberEpoch
+		case *kmsg.StreamsGroupHeartbeatResponse:
+			interval, epoch = r.HeartbeatIntervalMillis, r.MemberEpoch
+		}
+		if interval > 0 {
+			return interval, epoch
+		}
+		time.Sleep(time.Second) // virtual; the coordinator loads
+	}
+	c.t.Fatalf("%s cannot join the %s group", member, kind)
+	return 0, 0
+}
+
+func (c timed) setGroupConfig(name, value string) protocol.Code {
+	q := &kmsg.IncrementalAlterConfigsRequest{Version: 1, Resources: []kmsg.IncrementalAlterConfigsRequestResource{{
+		ResourceType: kmsg.ConfigResourceTypeGroupConfig, ResourceName: "g",
+		Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{{Name: name, Value: &value}},
+	}}}
+	defer synctest.Wait()
+	return protocol.Code(c.call(q).(*kmsg.IncrementalAlterConfigsResponse).Resources[0].ErrorCode)
+}
+
+func TestTimingOfGroups(t *testing.T) {
+	for kind, key := range map[string]string{
+		"consumer": "ConsumerGroupHeartbeat", "share": "ShareGroupHeartbeat", "streams": "StreamsGroupHeartbeat",
+	} {
+		set := func(name, value string) Option { return Set("group."+kind+"."+name, value) }
+		for name, tc := range map[string]struct {
+			opts        []Option
+			groupConfig [2]string
+			interval    int32
+			isDelayed   bool // the second member's assignment
+		}{
+			"kafka":            {nil, [2]string{}, 5000, true},
+			"quick":            {[]Option{quickTiming}, [2]string{}, 100, false},
+			"broker's configs": {[]Option{quickTiming, set("heartbeat.interval.ms", "5000"), set("assignment.interval.ms", "1000")}, [2]string{}, 5000, true},
+			"lower bounds":     {[]Option{quickTiming, set("min.heartbeat.interval.ms", "700"), set("min.assignment.interval.ms", "500")}, [2]string{}, 700, true},
+			"group heartbeat":  {[]Option{quickTiming}, [2]string{"heartbeat.interval.ms", "6000"}, 6000, false},
+			"group assignment": {[]Option{quickTiming}, [2]string{"assignment.interval.ms", "1000"}, 100, true},
+		} {
+			runTimed(t, kind+"/"+name, tc.opts, func(t *testing.T, c timed) {
+				if own := tc.groupConfig; own[0] != "" {
+					if code := c.setGroupConfig(kind+"."+own[0], own[1]); code != protocol.None {
+						t.Fatal(code)
+					}
+				}
+				interval, first := c.join(kind, "first")
+				_, second := c.join(kind, "second")
+				if interval != tc.interval || (second == first) != tc.isDelayed {
+					t.Errorf("got the interval %d and the epochs %d and %d; want %d, and a delay: %v",
+						interval, first, second, tc.interval, tc.isDelayed)
+				}
+				if code := c.setGroupConfig(kind+".heartbeat.interval.ms", "200"); code != protocol.InvalidConfig {
+					t.Errorf("an interval that Kafka rejects got %v", code)
+				}
+			})
+		}
+		runTimed(t, kind+"/fault", []Option{quickTiming}, func(t *testing.T, c timed) {
+			f := c.kafka.Inject(Fault{Keys: []string{key}, Count: true})
+			during, _ := c.join(kind, "first")
+			f.Remove()
+			if after, _ := c.join(kind, "second"); during != 5000 || after != 100 {
+				t.Errorf("the interval is %d with the fault and %d after it, want 5000 and 100", during, after)
+			}
+		})
+	}
+}
+
+func TestTimingOfPatterns(t *testing.T) {
+	for name, wantsTopic := range map[string]bool{"kafka": false, "quick": true} {
+		runTimed(t, name, []Option{Set("test.timing", name)}, func(t *testing.T, c timed) {
+			c.join("consumer", "loads-the-coordinator")
+			q := heartbeatOf("consumer", "patterns", "m", 0).(*kmsg.ConsumerGroupHeartbeatRequest)
+			q.SubscribedTopicNames, q.SubscribedTopicRegex = nil, new("new-.*")
+			hasTopic := false
+			for i := range 20 {
+				r := c.call(q).(*kmsg.ConsumerGroupHeartbeatResponse)
+				q.MemberEpoch, hasTopic = r.MemberEpoch, hasTopic || r.Assignment != nil && len(r.Assignment.Topics) > 0
+				if time.Sleep(quickInterval); i == 10 { // virtual; the member's heartbeat interval
+					c.kafka.CreateTopic(Topic{Name: "new-1"})
+				}
+			}
+			if hasTopic != wantsTopic {
+				t.Errorf("the new topic is assigned within a second: %v, want %v", hasTopic, wantsTopic)
+			}
+		})
+	}
+}
+
+func TestRealTimeIsQuick(t *testing.T) {
+	t.Parallel()
+	conn := dialPlain(t, Start(t))
+	joinAs(conn, "consumer", "g", "first")
+	r := conn.call(heartbeatOf("consumer", "g", "second", 0)).(*kmsg.ConsumerGroupHeartbeatResponse)
+	if r.HeartbeatIntervalMillis != 100 {
+		t.Errorf("the heartbeat interval is %d, want 100", r.HeartbeatIntervalMillis)
+	}
+}
