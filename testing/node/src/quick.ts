@@ -1,6 +1,6 @@
 /** Returns the options that make a KafkaJS consumer notice a rebalance within 100 ms. It commits without a timer. */
-export function quickConsumerConfig(): { heartbeatInterval: number } {
-  return { heartbeatInterval: 100 };
+export function quickConsumerConfig(): { heartbeatInterval: number; maxWaitTimeInMs: number } {
+  return { heartbeatInterval: 100, maxWaitTimeInMs: 100 }; // it sends heartbeats only between fetches
 }
 
 /**
