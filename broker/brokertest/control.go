@@ -174,6 +174,7 @@ func (c *Controller) WaitCaughtUpIn(group string, topics ...string) (g *control.
 		g, err = c.API.WaitCaughtUpIn(ctx, group, 0, topics...)
 		return err
 	})
+	c.showHint(g.Hint)
 	return g
 }
 

@@ -38,7 +38,7 @@ func describeMembers(ctx context.Context, s *api.Server, name, kind string) (*Gr
 	case *kmsg.ConsumerGroupDescribeResponse:
 		g.State = r.Groups[0].State
 		for _, x := range r.Groups[0].Members {
-			m := g.addMember(x.MemberID, x.InstanceID, x.ClientID, x.SubscribedTopics)
+			m := g.addMember(x.MemberID, x.InstanceID, x.ClientID, x.ClientHost, x.SubscribedTopics)
 			for _, t := range x.Assignment.TopicPartitions {
 				m.assign(t.Topic, t.Partitions)
 			}
@@ -46,7 +46,7 @@ func describeMembers(ctx context.Context, s *api.Server, name, kind string) (*Gr
 	case *kmsg.ShareGroupDescribeResponse:
 		g.State = r.Groups[0].GroupState
 		for _, x := range r.Groups[0].Members {
-			m := g.addMember(x.MemberID, nil, x.ClientID, x.SubscribedTopicNames)
+			m := g.addMember(x.MemberID, nil, x.ClientID, x.ClientHost, x.SubscribedTopicNames)
 			for _, t := range x.Assignment.TopicPartitions {
 				m.assign(t.Topic, t.Partitions)
 			}
@@ -62,8 +62,8 @@ func describeMembers(ctx context.Context, s *api.Server, name, kind string) (*Gr
 }
 
 // addMember returns a member that is valid until the next one is added.
-func (g *Group) addMember(id string, instance *string, client string, topics []string) *Member {
-	m := Member{ID: id, ClientID: client, topics: slices.Clone(topics)}
+func (g *Group) addMember(id string, instance *string, client, host string, topics []string) *Member {
+	m := Member{ID: id, ClientID: client, host: host, topics: slices.Clone(topics)}
 	if instance != nil {
 		m.InstanceID = *instance
 	}
@@ -82,7 +82,7 @@ func (m *Member) assign(topic string, partitions []int32) {
 func (g *Group) addClassic(d *kmsg.DescribeGroupsResponseGroup) {
 	g.State = d.State
 	for _, x := range d.Members {
-		m := g.addMember(x.MemberID, x.InstanceID, x.ClientID, nil)
+		m := g.addMember(x.MemberID, x.InstanceID, x.ClientID, x.ClientHost, nil)
 		if d.ProtocolType != "consumer" {
 			continue
 		}
@@ -113,7 +113,7 @@ func (g *Group) addStreams(d *kmsg.StreamsGroupDescribeResponseGroup) {
 		}
 	}
 	for _, x := range d.Members {
-		m := g.addMember(x.MemberID, x.InstanceID, x.ClientID, all)
+		m := g.addMember(x.MemberID, x.InstanceID, x.ClientID, x.ClientHost, all)
 		for _, task := range x.Assignment.ActiveTasks {
 			for _, topic := range sources[task.SubtopologyID] {
 				m.assign(topic, task.Partitions)

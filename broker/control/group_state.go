@@ -22,6 +22,8 @@ type Group struct {
 	State      string     `json:"state"`
 	Members    []Member   `json:"members"`
 	Partitions []Position `json:"partitions"`
+	// Hint says why a wait until the group has caught up was slow. It is usually empty.
+	Hint string `json:"hint,omitempty"`
 
 	missing       []string                 // subscribed topics that do not exist
 	willRebalance bool                     // see api.Server.WillRebalance
@@ -35,6 +37,7 @@ type Member struct {
 	InstanceID string `json:"instance_id"`
 	ClientID   string `json:"client_id"`
 
+	host        string
 	topics      []string // subscribed or assigned
 	assigned    []topicPartition
 	isConnected bool

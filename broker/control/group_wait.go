@@ -105,12 +105,25 @@ func (c *Control) WaitCaughtUp(ctx context.Context, group string, members int) (
 // WaitCaughtUpIn is WaitCaughtUp for exactly these topics, if there are any.
 func (c *Control) WaitCaughtUpIn(ctx context.Context, group string, members int, topics ...string) (*Group, error) {
 	in := scope{named: topics, withGone: true}
-	return c.waitFor(ctx, group, in, "catch up", members, func(g *Group, err error) error {
-		if err == nil && slices.ContainsFunc(g.Partitions, func(p Position) bool { return !p.CaughtUp }) {
+	var delay commitDelay
+	g, err := c.waitFor(ctx, group, in, "catch up", members, func(g *Group, err error) error {
+		if err != nil {
+			delay.observe(ctx, c, nil)
+			return err
+		}
+		delay.observe(ctx, c, g)
+		if slices.ContainsFunc(g.Partitions, func(p Position) bool { return !p.CaughtUp }) {
 			return notYet("it has not committed all records")
 		}
-		return err
+		return nil
 	})
+	switch hint := delay.hint(group); {
+	case err == nil:
+		g.Hint = hint
+	case hint != "" && delay.longest < defaultAutoCommit: // after that, an automatic commit is no likely cause
+		err = fmt.Errorf("%w\n  hint: %s", err, hint)
+	}
+	return g, err
 }
 
 // checkSkips returns an error if a member has skipped records in one of g's partitions because of a reset: its

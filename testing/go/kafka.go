@@ -2,6 +2,8 @@ package weirtest
 
 import (
 	"encoding/json"
+	"fmt"
+	"os"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -208,10 +210,17 @@ func (k *Kafka) WaitPositions(group string, topics ...string) {
 	k.Do("groups/wait", waitRequest{group, "positions", topics}, nil)
 }
 
+var hasShownHint atomic.Bool
+
 // WaitCaughtUp waits until a group has committed all records of its topics, or of the given ones.
 func (k *Kafka) WaitCaughtUp(group string, topics ...string) {
 	k.t.Helper()
-	k.Do("groups/wait", waitRequest{group, "caught_up", topics}, nil)
+	var result struct{ Hint string }
+	k.Do("groups/wait", waitRequest{group, "caught_up", topics}, &result)
+	if result.Hint != "" && !hasShownHint.Swap(true) {
+		// go test hides the log of a test that passes.
+		fmt.Fprintf(os.Stderr, "weirtest: %s: %s\n", k.t.Name(), result.Hint)
+	}
 }
 
 // Rebalance makes the members of a group join again.

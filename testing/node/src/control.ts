@@ -9,6 +9,8 @@ export const maxTimeout = 2 ** 31 - 1;
 /** Vitest and Jest end a test after 5 seconds, so a longer wait reports before that. */
 const reportAfter = 3_000;
 
+let hasShownHint = false;
+
 /** Calls the operations of the control API, which docs/control.md describes. */
 export class Control {
   constructor(readonly url: string) {}
@@ -23,15 +25,26 @@ export class Control {
   /** Runs an operation that only waits, and can therefore be repeated. */
   async wait<T>(operation: string, fields: object, timeout = defaultTimeout): Promise<T> {
     try {
-      return await this.call(operation, fields, Math.min(timeout, reportAfter));
+      return showHint(await this.call(operation, fields, Math.min(timeout, reportAfter)));
     } catch (error) {
       if (!(error instanceof TimedOut) || timeout <= reportAfter) {
         throw error;
       }
-      console.warn(`weir-testing: still waiting after ${reportAfter} ms: ${error.message.replace(/^timed out /, "")}`);
-      return this.call(operation, fields, timeout - reportAfter);
+      const [state = "", hint] = error.message.replace(/^timed out /, "").split("\n  hint: ");
+      console.warn(`weir-testing: still waiting after ${reportAfter} ms: ${state}`);
+      showHint({ hint });
+      return showHint(await this.call(operation, fields, timeout - reportAfter));
     }
   }
+}
+
+/** Removes the hint about a slow wait from a result, and prints it if it is the first. */
+function showHint<T>({ hint, ...result }: { hint?: string | undefined }): T {
+  if (hint && !hasShownHint) {
+    hasShownHint = true;
+    console.warn(`weir-testing: ${hint}`);
+  }
+  return result as T;
 }
 
 /** Returns the error for a broker without the control API. */

@@ -1,5 +1,7 @@
 //! Consumer groups of the control API.
 
+use std::io::Write;
+use std::sync::Once;
 use std::time::Duration;
 
 use serde_json::{json, Value};
@@ -73,11 +75,17 @@ impl Group<'_> {
     }
 
     fn wait_until(&self, until: &str) -> Result<GroupDescription> {
+        static HINT: Once = Once::new();
         let mut fields = json!({"until": until, "members": self.members});
         if let Some(topics) = &self.topics {
             fields["topics"] = topics.clone();
         }
-        GroupDescription::parse(&self.call("groups/wait", fields)?)
+        let response = self.call("groups/wait", fields)?;
+        if let Some(hint) = response["hint"].as_str() {
+            // eprintln! is captured in a test that passes.
+            HINT.call_once(|| drop(writeln!(std::io::stderr(), "weir-testing: {hint}")));
+        }
+        GroupDescription::parse(&response)
     }
 
     /// Makes the members join again.

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import os
+import sys
 from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Any
@@ -10,6 +12,9 @@ from weir_testing._awaitable import in_thread
 from weir_testing._control import TIMEOUT, Control, parse
 
 __tracebackhide__ = True  # pytest shows the test's line, not this module's source
+
+#: The first hint about a slow wait. It is no warning, because ``-W error`` would fail the test.
+first_hint: str | None = None
 
 
 @dataclass(frozen=True)
@@ -101,8 +106,14 @@ class Group:
     def _wait(
         self, until: str, members: int, timeout: float, topics: str | Sequence[str]
     ) -> GroupDescription:
+        global first_hint
         names = [topics] if isinstance(topics, str) else list(topics) or None
-        return _description(self._call("wait", timeout, until=until, members=members, topics=names))
+        found = self._call("wait", timeout, until=until, members=members, topics=names)
+        if "hint" in found and not first_hint:
+            first_hint = f"weir-testing: {found['hint']}"
+            if "PYTEST_CURRENT_TEST" not in os.environ:  # otherwise, the plugin prints it
+                print(first_hint, file=sys.stderr)
+        return _description(found)
 
     def _call(self, operation: str, timeout: float = TIMEOUT, **fields: object) -> Any:
         return self._control.call(f"groups/{operation}", timeout, group=self._group, **fields)

@@ -12,7 +12,7 @@ from typing import Any
 
 import pytest
 
-from weir_testing import _fault, _findings, _process
+from weir_testing import _fault, _findings, _group, _process
 from weir_testing._broker import ADDRESSES, Weir
 from weir_testing._errors import WeirError
 
@@ -143,6 +143,8 @@ def _faults_since(
 def pytest_runtest_makereport(item: pytest.Item) -> Generator[None, Any, None]:
     """Add the summaries and logs of brokers to a test that has failed, and release its faults."""
     report: pytest.TestReport = (yield).get_result()
+    if _group.first_hint:
+        vars(report)["weir_hint"] = _group.first_hint  # pytest-xdist forwards a report's attributes
     if report.when == "setup":
         item.stash[_faults_before_call] = list(_fault.active)
         if _broker in item.stash:
@@ -164,6 +166,13 @@ def pytest_runtest_makereport(item: pytest.Item) -> Generator[None, Any, None]:
     if report.failed and (report.when != "teardown" or _has_summary not in item.stash):
         item.stash[_has_summary] = True
         _explain(item, report)
+
+
+def pytest_terminal_summary(terminalreporter: Any) -> None:
+    """Print one hint about a slow wait, whichever worker has got it."""
+    reports = (report for group in terminalreporter.stats.values() for report in group)
+    if hint := next((r.weir_hint for r in reports if hasattr(r, "weir_hint")), None):
+        terminalreporter.write_line(hint, yellow=True)
 
 
 def _explain(item: pytest.Item, report: pytest.TestReport) -> None:

@@ -4,12 +4,15 @@ import static weir.testing.Control.fields;
 
 import com.google.gson.JsonObject;
 import java.time.Duration;
+import java.util.concurrent.atomic.AtomicBoolean;
 
 /**
  * Waits for a consumer group, and disturbs it. Waits take up to 30 seconds by default, and then
  * throw a {@link WeirException} with the members, positions and lag.
  */
 public final class Group {
+  static final AtomicBoolean HAS_SHOWN_HINT = new AtomicBoolean();
+
   private final Control control;
   private final String id;
   private final String[] topics; // null for those that the broker knows of
@@ -55,7 +58,11 @@ public final class Group {
 
   private GroupDescription waitUntil(String until, int members, Duration timeout) {
     JsonObject request = fields("group", id, "until", until, "members", members, "topics", topics);
-    return new GroupDescription(control.call("groups/wait", request, timeout));
+    JsonObject response = control.call("groups/wait", request, timeout);
+    if (Control.has(response, "hint") && !HAS_SHOWN_HINT.getAndSet(true)) {
+      System.err.println("weir-testing: " + response.get("hint").getAsString());
+    }
+    return new GroupDescription(response);
   }
 
   /** Makes the members join again. */
