@@ -1,0 +1,99 @@
+package brokertest
+
+import (
+	"context"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+func TestSlowCommitHint(t *testing.T) {
+	t.Parallel()
+	const hint = `group "billing" received records, and then committed nothing for`
+	for name, tt := range map[string]struct {
+		opts           []kgo.Opt
+		paused, handle time.Duration // before the first Fetch; before the manual commit of each record
+		timeout        time.Duration
+		fails, hasHint bool
+	}{
+		"default configs":     {timeout: time.Minute, hasHint: true},
+		"quick configs":       {opts: QuickOpts(), timeout: time.Second},
+		"late fetch":          {opts: QuickOpts(), paused: 4 * time.Second, timeout: time.Minute},
+		"steady commits":      {handle: time.Second, timeout: time.Minute},
+		"timeout":             {timeout: 3 * time.Second, fails: true, hasHint: true},
+		"timeout of a minute": {opts: []kgo.Opt{kgo.DisableAutoCommit()}, timeout: time.Minute, fails: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				m := startInMemory(t, 3)
+				consumer := m.client(append(tt.opts, kgo.ConsumerGroup("billing"), kgo.ConsumeTopics("orders"))...)
+				m.WaitPositions("billing")
+				if tt.paused > 0 {
+					consumer.PauseFetchTopics("orders")
+					time.Sleep(10 * time.Second) // ends the last Fetch
+					time.AfterFunc(tt.paused, func() { consumer.ResumeFetchTopics("orders") })
+				}
+				m.Produce("orders", make([]NewRecord, 4)...)
+				go func() {
+					for ctx := t.Context(); ctx.Err() == nil; {
+						if records := consumer.PollRecords(ctx, 1).Records(); tt.handle > 0 && len(records) > 0 {
+							time.Sleep(tt.handle)
+							_ = consumer.CommitRecords(ctx, records...) // a failure fails the wait
+						}
+					}
+				}()
+
+				ctx, cancel := context.WithTimeout(t.Context(), tt.timeout)
+				defer cancel()
+				g, err := m.API.WaitCaughtUp(ctx, "billing", 0)
+				if (err != nil) != tt.fails {
+					t.Fatalf("got the error %v", err)
+				}
+				var text string
+				if err != nil {
+					text = err.Error()
+				} else {
+					text = g.Hint
+				}
+				if strings.Contains(text, hint) != tt.hasHint {
+					t.Errorf("got %q, want a hint: %t", text, tt.hasHint)
+				}
+			})
+		})
+	}
+}
+
+func TestHintIsPrintedOnce(t *testing.T) {
+	b := Start(t)
+	c := Control(t, b)
+	c.Produce("orders", NewRecord{})
+	consumer, err := kgo.NewClient(kgo.SeedBrokers(b.Addr()), kgo.ConsumerGroup("billing"), kgo.ConsumeTopics("orders"),
+		kgo.GreedyAutoCommit(), kgo.AutoCommitInterval(3*time.Second))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer consumer.Close()
+	out, err := os.Create(filepath.Join(t.TempDir(), "stderr"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer out.Close()
+	defer func(old *os.File) { os.Stderr = old }(os.Stderr)
+	os.Stderr = out
+	hasShownHint.Store(false)
+
+	consumer.PollFetches(t.Context())
+	hint := c.WaitCaughtUp("billing").Hint
+	if hint == "" {
+		t.Skip("the machine is so busy that the wait has missed most of the commit interval")
+	}
+	c.showHint("a second hint")
+	if got, err := os.ReadFile(out.Name()); string(got) != "brokertest: TestHintIsPrintedOnce: "+hint+"\n" {
+		t.Errorf("got %q, %v", got, err)
+	}
+}
