@@ -16,6 +16,7 @@ type position struct {
 	conn       *Conn
 	low, high  int64 // the offset of its last Fetch, and how far the response may have taken it
 	fetched    int64 // the generation of its last Fetch that was not stale
+	turn       int64 // Tracker.turns at its last Fetch
 	isStale    bool
 	told       time.Time // when it got OFFSET_OUT_OF_RANGE, until the lookup that follows
 	rejected   time.Time // the same, until it fetches the new log
@@ -97,6 +98,8 @@ func (t *Tracker) Fetch(c *Conn, id Partition, offset int64, now time.Time) (isS
 	} else if mayBeStale && !p.covers(offset) && offset != p.allowed { // it may have returned to a former leader
 		h.inherit(p, id, offset)
 	}
+	t.turns++
+	p.turn = t.turns
 	if mayBeStale && h.reader(c.client).takeUnfetched(offset) && !p.covers(offset) {
 		p.low, p.high = offset, offset
 		h.markStale(p)

@@ -63,6 +63,7 @@ type Tracker struct {
 	assignments map[group]*assignment
 	retrying    map[member]time.Time // the last commit for a missing partition, which many clients repeat until it succeeds
 
+	turns        int64 // counts the calls of Fetch
 	epoch        int32 // Reset.NewFloor
 	hadEpochZero bool  // the logs before the last reset began at epoch 0
 }
@@ -84,7 +85,8 @@ type reader struct {
 
 	// At the reset:
 	unfetched int64           // a group's offset that a member had just asked for, or 0
-	open      int             // connections with a position
+	latest    *position       // of its last Fetch
+	open      int             // connections with a position, to the broker of latest
 	groups    map[string]bool // in which a member read the partition
 	absent    int64           // a disconnected member may return to the positions from before this generation
 }
@@ -271,10 +273,17 @@ func (t *Tracker) countConsumers(members []Member) {
 		byClient[client] = append(byClient[client], m)
 	}
 	for c := range t.conns {
+		for id, p := range c.positions {
+			if r := t.logs[id].reader(c.client); r.latest == nil || p.turn > r.latest.turn {
+				r.latest = p
+			}
+		}
+	}
+	for c := range t.conns {
 		isOpen := c.isOpen()
 		for id := range c.positions {
 			r := t.logs[id].reader(c.client)
-			if isOpen {
+			if isOpen && c.broker == r.latest.conn.broker { // a connection to a former leader stays open
 				r.open++
 			}
 			for _, m := range byClient[c.client] {

@@ -141,6 +141,7 @@ func TestStories(t *testing.T) {
 		"lag is measured":          "a1 fetch 0 3; reset; a1 latest 5; a2 latest 3; a1 fetch 3!",
 		"latest is backdated once": member + "reset; a1 fetch 3!; b1 latest 5; a0 latest 5!; a0 latest 5",
 		"reconnect":                "a1 fetch 0 3; reset; a1 close; b1 fetch 3; a2 fetch 3!",
+		"reconnects after a move":  member + "a2' fetch 3 5; a2' fetch 5; a2' close; reset; a3' fetch 5!",
 		"member reconnects":        member + "a1 close; reset; a2 fetch 3!",
 		"next test's consumer":     "a1 fetch 0 3; a1 close; reset; a2 fetch 3",
 		"successor at a commit":    "a1 fetch 0 3; reset; a1 close; a2 committed 3; a3 fetch 3",
