@@ -58,6 +58,8 @@ var exceptions = []exception{
 		"between its assignment and its lookup of offsets (consumer/offsetManager/initializeConsumerOffsets.js)"},
 	{`kafkajs`, `(\w+) repeats records after .*(restart|crash|stop) \d of 3`, "$1", "it learns that its coordinator has moved " +
 		"when a commit fails, and then rejoins instead of retrying (isRebalancing in errors.js)"},
+	{`kafkajs`, `(\w+) repeats records after .*fault fetch-error`, "$1", "it rejoins after each failed Fetch, while its fetchers " +
+		"for other brokers continue in the old generation and cannot commit (recoverFromFetch in consumer/consumerGroup.js)"},
 	{`aiokafka`, `has just deleted (orders|invoices)`, "$1", "it repeats a failed commit without a leader epoch, so its " +
 		"first retry looks like a new commit (commit_offsets in consumer/group_coordinator.py)"},
 	{`kcat`, `(restart|crash|stop) 1 of 1`, "orders invoices", "it exits when all brokers are down (error_cb in kcat.c)"},
