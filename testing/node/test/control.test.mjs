@@ -95,7 +95,7 @@ test("a long wait reports before Vitest and Jest end the test, and continues", a
 
 test("a group", { timeout }, async (t) => {
   await weir.createTopic("orders");
-  const consumer = client(weir).consumer({ groupId: "billing", heartbeatInterval: 50, maxWaitTimeInMs: 50, retry });
+  const consumer = client(weir).consumer({ groupId: "billing", heartbeatInterval: 50, retry });
   t.after(() => consumer.disconnect());
   const events = new EventEmitter();
   const [values, joins] = [on(events, "value"), on(events, "join")];
@@ -253,7 +253,7 @@ test("faults skip and count", async (t) => {
 test("a wait covers the named topics", async (t) => {
   await weir.createTopic("orders");
   await weir.createTopic("refunds");
-  const consumer = client(weir).consumer({ groupId: "named", maxWaitTimeInMs: 50 });
+  const consumer = client(weir).consumer({ groupId: "named" });
   t.after(() => consumer.disconnect());
   await consumer.subscribe({ topics: ["orders", "refunds"] });
   await consumer.run({ eachMessage: async () => {} });

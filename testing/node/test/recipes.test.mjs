@@ -74,7 +74,7 @@ async function connectProducer(t, options) {
 
 /** Starts a member of the group billing, which commits only when the test says so. */
 async function billing(t) {
-  const consumer = kafka.consumer({ groupId: "billing", maxWaitTimeInMs: 50, retry });
+  const consumer = kafka.consumer({ groupId: "billing", retry });
   t.after(() => consumer.disconnect());
   const events = new EventEmitter();
   const values = on(events, "value");

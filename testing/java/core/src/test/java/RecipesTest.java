@@ -100,12 +100,7 @@ class RecipesTest {
   /** Returns a member of the group billing, which commits only when the test says so. */
   private KafkaConsumer<String, String> consumer() {
     Map<String, Object> config =
-        config(
-            Map.of(
-                "group.id", "billing",
-                "auto.offset.reset", "earliest",
-                "enable.auto.commit", false,
-                "fetch.max.wait.ms", 50)); // close() waits for the last fetch
+        config(Map.of("group.id", "billing", "auto.offset.reset", "earliest", "enable.auto.commit", false));
     var consumer = new KafkaConsumer<>(config, new StringDeserializer(), new StringDeserializer());
     consumer.subscribe(List.of("orders"));
     return consumer;

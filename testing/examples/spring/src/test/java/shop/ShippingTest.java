@@ -2,7 +2,6 @@ package shop;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
-import java.time.Duration;
 import java.util.List;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -11,6 +10,7 @@ import org.springframework.boot.test.context.SpringBootTest;
 import org.springframework.context.annotation.Import;
 import org.springframework.test.annotation.DirtiesContext;
 import weir.testing.KafkaRecord;
+import weir.testing.Query;
 import weir.testing.Weir;
 import weir.testing.spring.WeirConfiguration;
 
@@ -19,8 +19,6 @@ import weir.testing.spring.WeirConfiguration;
 @Import(WeirConfiguration.class)
 @DirtiesContext(classMode = DirtiesContext.ClassMode.AFTER_EACH_TEST_METHOD)
 class ShippingTest {
-  static final Duration TIMEOUT = Duration.ofSeconds(30);
-
   @Autowired Weir kafka;
 
   @BeforeEach
@@ -34,7 +32,7 @@ class ShippingTest {
     kafka.produce("orders", "17", "{\"item\": \"tea\"}");
     kafka.produce("payments", "17", "{\"amount\": 5}");
 
-    KafkaRecord shipment = kafka.records("shipments", 1, TIMEOUT).get(0);
+    KafkaRecord shipment = kafka.records(Query.of("shipments").count(1)).get(0);
     assertEquals("17", shipment.key());
     assertEquals("{\"item\":\"tea\",\"amount\":5}", shipment.value());
   }
@@ -43,7 +41,7 @@ class ShippingTest {
   void badRecordIsDeadLettered() {
     kafka.produce("orders", "18", "not JSON");
 
-    KafkaRecord dead = kafka.records("shipping.DLT", 1, TIMEOUT).get(0);
+    KafkaRecord dead = kafka.records(Query.of("shipping.DLT").count(1)).get(0);
     assertEquals("18", dead.key());
     assertEquals("not JSON", dead.value());
     kafka.group("shipping").waitCaughtUp();
