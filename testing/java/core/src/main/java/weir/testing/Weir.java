@@ -117,7 +117,7 @@ public final class Weir implements AutoCloseable {
 
   /**
    * Returns a new map that shortens the timers of a consumer with the classic group protocol to
-   * 100 ms. Quicker commits leave fewer records to redeliver after a crash.
+   * 100 ms or less. Quicker commits leave fewer records to redeliver after a crash.
    */
   public static Map<String, Object> quickConsumerConfig() {
     return quickConsumerConfig("classic");
@@ -128,6 +128,7 @@ public final class Weir implements AutoCloseable {
     Map<String, Object> config = new TreeMap<>();
     config.put("auto.commit.interval.ms", "100");
     config.put("metadata.max.age.ms", "100");
+    config.put("retry.backoff.ms", "10"); // a KIP-848 consumer waits for it while it joins
     if (!groupProtocol.equalsIgnoreCase("consumer")) { // KIP-848 consumers reject it
       config.put("heartbeat.interval.ms", "100");
     }
