@@ -25,7 +25,7 @@ export class Control {
   /** Runs an operation that only waits, and can therefore be repeated. */
   async wait<T>(operation: string, fields: object, timeout = defaultTimeout): Promise<T> {
     try {
-      return showHint(await this.call(operation, fields, Math.min(timeout, reportAfter)));
+      return showHint(await this.call(operation, fields, Math.min(timeout, reportAfter))) as T;
     } catch (error) {
       if (!(error instanceof TimedOut) || timeout <= reportAfter) {
         throw error;
@@ -33,18 +33,18 @@ export class Control {
       const [state = "", hint] = error.message.replace(/^timed out /, "").split("\n  hint: ");
       console.warn(`weir-testing: still waiting after ${reportAfter} ms: ${state}`);
       showHint({ hint });
-      return showHint(await this.call(operation, fields, timeout - reportAfter));
+      return showHint(await this.call(operation, fields, timeout - reportAfter)) as T;
     }
   }
 }
 
 /** Removes the hint about a slow wait from a result, and prints it if it is the first. */
-function showHint<T>({ hint, ...result }: { hint?: string | undefined }): T {
+function showHint({ hint, ...result }: { hint?: string | undefined }): object {
   if (hint && !hasShownHint) {
     hasShownHint = true;
     console.warn(`weir-testing: ${hint}`);
   }
-  return result as T;
+  return result;
 }
 
 /** Returns the error for a broker without the control API. */
