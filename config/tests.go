@@ -15,7 +15,7 @@ func ForTests() map[string]string {
 }
 
 // HasQuickTiming reports whether the broker shortens the waits that it controls, for tests.
-func (s *Static) HasQuickTiming() bool { return strings.EqualFold(s.String("test.timing"), "quick") }
+func (s *Static) HasQuickTiming() bool { return s.String("test.timing") == "quick" }
 
 // GroupTimerMs returns a broker config for groups in milliseconds. Quick timing removes the delays of
 // assignments that the user has not set, as far as their lower bounds allow.

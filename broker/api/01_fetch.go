@@ -85,6 +85,9 @@ func fetchRecords(s *Server, c *Call, q *kmsg.FetchRequest) (Response, error) {
 		o.Release()
 		return nil, err
 	}
+	if o.isQuick = !o.follower && s.isQuickPoll(c, q.MinBytes, o.maxWait); o.isQuick {
+		o.interrupt = o.session.allowInterrupt(false)
+	}
 	o.prepareReads()
 	o.moveErrorsToEnd()
 	o.sortByBacklog()

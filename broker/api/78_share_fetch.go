@@ -104,7 +104,7 @@ func shareFetch(s *Server, c *Call, q *kmsg.ShareFetchRequest) (Response, error)
 	}
 	deadline := c.Received.Add(wait)
 	o.maxWait, o.fetch.Stop = wait, make(chan struct{})
-	isQuick := s.isQuickPoll(q.MinBytes, wait)
+	isQuick := s.isQuickPoll(c, q.MinBytes, wait)
 	return &Pending{Held: o.Held(), Poll: o, Wait: func(ctx context.Context) (Response, error) {
 		d := deadline.Sub(s.Now())
 		if isQuick {

@@ -19,9 +19,8 @@ func (o *fetchOp) readOptions(q *kmsg.FetchRequest) {
 	if o.follower {
 		o.options = protocol.FollowerOptionsOf(q)
 	}
-	o.isQuick = !o.follower && o.s.isQuickPoll(q.MinBytes, o.maxWait)
-	if o.isQuick || o.options&protocol.Interruptible != 0 {
-		o.interrupt = o.session.allowInterrupt(o.follower)
+	if o.options&protocol.Interruptible != 0 {
+		o.interrupt = o.session.allowInterrupt(true)
 	}
 }
 

@@ -14,6 +14,11 @@ import (
 // mayBeDelayed reports whether onFetchPlanned can block.
 func (c *Call) mayBeDelayed() bool { return c.injection != nil }
 
+// awaitsFault reports whether a fault has claimed the request, and fires when its response is ready.
+func (c *Call) awaitsFault() bool {
+	return c.injection != nil && c.injection.fault != nil && !c.injection.fired
+}
+
 // beginFetch returns the hooks of a Fetch.
 func (s *Server) beginFetch(c *Call, q *kmsg.FetchRequest, isFollower bool) hooks {
 	h := hooks{s: s}

@@ -1,11 +1,13 @@
 package api
 
 import (
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/controller"
+	"weir/coordinator/group"
 )
 
 // With test.timing=quick, the broker shortens the waits that it controls: the long polls of consumers,
@@ -17,7 +19,7 @@ import (
 //     of bytes, and a follower, wait as in Kafka.
 //  2. No config changes, so the user's configs are validated as in Kafka, and win.
 //  3. Faults count requests. While one applies to a request type, that type has Kafka's timing, also
-//     in a long poll that began before the fault.
+//     in a long poll that began before the fault, or that gets the fault's last hit after its wait.
 //
 // Differs from Kafka: With test.timing=quick, the default of test brokers only, an idle consumer's Fetch and
 // ShareFetch end early, and consumer, share and streams groups have shorter intervals than their configs show.
@@ -32,14 +34,14 @@ const (
 )
 
 // quickInterval returns the longest wait of an idle consumer, which is also the heartbeat interval. It
-// grows with the number of waiting consumers, so that 100 of them need less than a tenth of a CPU.
+// grows with the number of waiting polls, so that 100 of them need less than a tenth of a CPU.
 func (s *Server) quickInterval() time.Duration {
 	return min(max(time.Duration(s.quickPolls.Load())*quickIntervalPerPoll, minQuickInterval), maxQuickInterval)
 }
 
 // isQuickPoll reports whether a consumer's Fetch or ShareFetch may end before its maxWait.
-func (s *Server) isQuickPoll(minBytes int32, maxWait time.Duration) bool {
-	return s.QuickTiming && minBytes <= 1 && maxWait <= longestDefaultWait
+func (s *Server) isQuickPoll(c *Call, minBytes int32, maxWait time.Duration) bool {
+	return s.QuickTiming && minBytes <= 1 && maxWait <= longestDefaultWait && !c.awaitsFault()
 }
 
 // extendQuickPoll returns how much longer a quick poll waits before it asks again. The poll ends unless
@@ -64,13 +66,13 @@ func (o *fetchOp) extendWait(deadline time.Time) bool {
 }
 
 // shortenHeartbeat lowers the interval in a heartbeat response, and ignores other responses.
-func (s *Server) shortenHeartbeat(group string, resp Response) {
+func (s *Server) shortenHeartbeat(groupID string, resp Response) {
 	if !s.QuickTiming {
 		return
 	}
 	shorten := func(key kmsg.Key, kind string, interval *int32) {
 		name, minimum := kind+".heartbeat.interval.ms", "group."+kind+".min.heartbeat.interval.ms"
-		if s.hasFault(key) || s.Config.IsSet("group."+name) || s.Image().Config(controller.GroupConfig, group)[name] != "" {
+		if s.hasFault(key) || s.Config.IsSet("group."+name) || s.Image().Config(controller.GroupConfig, groupID)[name] != "" {
 			return
 		}
 		ms := s.quickInterval().Milliseconds()
@@ -85,6 +87,11 @@ func (s *Server) shortenHeartbeat(group string, resp Response) {
 	case *kmsg.ShareGroupHeartbeatResponse:
 		shorten(kmsg.ShareGroupHeartbeat, "share", &r.HeartbeatIntervalMillis)
 	case *kmsg.StreamsGroupHeartbeatResponse:
-		shorten(kmsg.StreamsGroupHeartbeat, "streams", &r.HeartbeatIntervalMillis)
+		// Kafka Streams fails if a source topic is missing for two intervals.
+		if !slices.ContainsFunc(r.Status, func(x kmsg.StreamsGroupHeartbeatResponseStatus) bool {
+			return x.StatusCode == group.StatusMissingSourceTopics
+		}) {
+			shorten(kmsg.StreamsGroupHeartbeat, "streams", &r.HeartbeatIntervalMillis)
+		}
 	}
 }

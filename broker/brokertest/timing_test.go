@@ -19,6 +19,7 @@ type timed struct {
 	plainConn
 	kafka *Controller
 	dial  func() plainConn
+	sleep func(time.Duration)
 }
 
 func runTimed(t *testing.T, name string, opts []Option, test func(*testing.T, timed)) {
@@ -35,7 +36,7 @@ func runTimed(t *testing.T, name string, opts []Option, test func(*testing.T, ti
 				}
 				return plainConn{t, conn}
 			}
-			c := timed{dial(), Control(t, b), dial}
+			c := timed{dial(), Control(t, b), dial, func(d time.Duration) { time.Sleep(d) }}
 			c.kafka.CreateTopic(Topic{Name: "a", Partitions: 2})
 			test(t, c)
 		})
@@ -113,19 +114,23 @@ func TestFaultsRestoreKafkasWait(t *testing.T) {
 		c.wantWait("a removed fault", request(), func() { f.Remove() }, quickInterval)
 		c.kafka.Inject(Fault{Keys: []string{key}, Delay: time.Second})
 		c.wantWait("a fault's last hit", request(), nil, time.Second+quickInterval)
+		c.kafka.Inject(Fault{Keys: []string{key}, Delay: time.Second, After: true})
+		c.wantWait("a last hit after the wait", request(), nil, wait+time.Second)
 		c.wantWait("a fault on all types", request(), inject(), wait)
 	}
 	runTimed(t, "Fetch", []Option{quickTiming}, func(_ *testing.T, c timed) {
 		check(c, "Fetch", func() kmsg.Request { return idleFetch(wait, 1) })
 		c.wantWait("before another request", idleFetch(wait, 1), func() { c.send(&kmsg.MetadataRequest{}) }, wait)
 	})
-	runTimed(t, "ShareFetch", append(longSessions, quickTiming), func(_ *testing.T, c timed) {
+	runTimed(t, "ShareFetch", append(longSessions, quickTiming), func(t *testing.T, c timed) {
 		s := &shareSession{plainConn: c.plainConn}
 		s.topic = c.call(&kmsg.MetadataRequest{Version: 12}).(*kmsg.MetadataResponse).Topics[0].TopicID
 		heartbeat := joinAs(c.plainConn, "share", "s", "m")
 		for range 3 {
-			time.Sleep(time.Second) // virtual; the group initializes its partitions
-			heartbeat(c.plainConn)
+			c.sleep(time.Second) // the group initializes its partitions
+			if code := heartbeat(c.plainConn); code != protocol.None {
+				t.Fatalf("heartbeat: %v", code)
+			}
 			c.call(s.request(0))
 		}
 		q := s.request(wait)
@@ -152,7 +157,7 @@ func (c timed) join(kind, member string) (interval, epoch int32) {
 		if interval > 0 {
 			return interval, epoch
 		}
-		time.Sleep(time.Second) // virtual; the coordinator loads
+		c.sleep(time.Second) // the coordinator loads
 	}
 	c.t.Fatalf("%s cannot join the %s group", member, kind)
 	return 0, 0
@@ -213,6 +218,17 @@ func TestTimingOfGroups(t *testing.T) {
 	}
 }
 
+func TestStreamsWaitForSourceTopics(t *testing.T) {
+	runTimed(t, "quick", []Option{quickTiming}, func(t *testing.T, c timed) {
+		c.join("consumer", "loads-the-coordinator")
+		q := heartbeatOf("streams", "streams", "m", 0).(*kmsg.StreamsGroupHeartbeatRequest)
+		q.Topology.Subtopologies[0].SourceTopics = []string{"missing"}
+		if r := c.call(q).(*kmsg.StreamsGroupHeartbeatResponse); r.HeartbeatIntervalMillis != 5000 {
+			t.Errorf("got %+v, want Kafka's heartbeat interval", r)
+		}
+	})
+}
+
 func TestTimingOfPatterns(t *testing.T) {
 	for name, wantsTopic := range map[string]bool{"kafka": false, "quick": true} {
 		runTimed(t, name, []Option{Set("test.timing", name)}, func(t *testing.T, c timed) {
@@ -223,7 +239,7 @@ func TestTimingOfPatterns(t *testing.T) {
 			for i := range 20 {
 				r := c.call(q).(*kmsg.ConsumerGroupHeartbeatResponse)
 				q.MemberEpoch, hasTopic = r.MemberEpoch, hasTopic || r.Assignment != nil && len(r.Assignment.Topics) > 0
-				if time.Sleep(quickInterval); i == 10 { // virtual; the member's heartbeat interval
+				if c.sleep(quickInterval); i == 10 { // the member's heartbeat interval
 					c.kafka.CreateTopic(Topic{Name: "new-1"})
 				}
 			}

@@ -23,8 +23,11 @@ const (
 	statusMissingTags
 )
 
-// StatusMissingInternalTopics is the status of a group whose internal topics do not exist yet.
-const StatusMissingInternalTopics = statusMissingInternal
+// The statuses of a group whose source topics or internal topics do not exist yet.
+const (
+	StatusMissingSourceTopics   = statusMissingSources
+	StatusMissingInternalTopics = statusMissingInternal
+)
 
 // configuredTopology is a topology with the number of partitions of each internal topic, for one
 // version of the metadata.
