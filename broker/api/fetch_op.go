@@ -363,9 +363,6 @@ func (o *fetchOp) wait(ctx context.Context, deadline time.Time) {
 	}
 	o.resume(ctx)
 	o.readWithMemory(ctx)
-	if o.hooks.mustRefetch() {
-		o.withdrawAll()
-	}
 	o.finish()
 	// The first write to a closed connection succeeds, so the server would not revoke the response.
 	if o.hasNewSession() && o.session.Peer != nil && o.session.Peer.HasClosed() {
@@ -424,6 +421,9 @@ func (o *fetchOp) Records() int { return o.copied }
 // finish updates the fetch session, and omits the partitions that have not changed since the last
 // response of the session. A client over its quota gets no partitions.
 func (o *fetchOp) finish() {
+	if o.hooks.mustRefetch() {
+		o.withdrawAll()
+	}
 	o.memory.trim()
 	n := len(o.parts)
 	o.told = resizeSlice(o.told, n)

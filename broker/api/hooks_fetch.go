@@ -118,8 +118,8 @@ func (h hooks) onFetchRead(c *Call, parts []fetchPart) (code protocol.Code, hasF
 // request watches. The operation is parked.
 func (h hooks) onFetchWoken() (mustEnd bool) { return h.overlapsReset() }
 
-// mustRefetch reports whether all records that were read after a wait must be withdrawn. That also
-// applies if records have ended the wait: they may be newer than the fault.
+// mustRefetch reports whether all records must be withdrawn, because a fault was added after the
+// request began. They may be newer than the fault, also if the request has not waited.
 func (h hooks) mustRefetch() bool {
 	select {
 	case <-h.refetch:

@@ -207,6 +207,22 @@ func TestFetchFaultInASession(t *testing.T) {
 	fetch("INVALID_FETCH_SESSION_EPOCH")
 }
 
+func TestFaultPrecedesLaterRecords(t *testing.T) {
+	t.Parallel()
+	b := Start(t)
+	c, conn, q := Control(t, b), dialPlain(t, b), idleFetch(time.Minute, 1)
+	c.CreateTopic(Topic{Name: "a"})
+	held := c.Inject(Fault{Keys: []string{"Fetch"}, Delay: time.Hour})
+	conn.send(q)
+	held.Wait(1)
+	c.Inject(Fault{Keys: []string{"Fetch"}, Disconnect: true}).Optional = true
+	c.Produce("a", NewRecord{})
+	held.Remove()
+	if p := conn.receive(q).(*kmsg.FetchResponse).Topics[0].Partitions[0]; len(p.RecordBatches) > 0 {
+		t.Error("a Fetch that began before the fault has got a record from after it")
+	}
+}
+
 func TestMetadataFault(t *testing.T) {
 	t.Parallel()
 	b := Start(t)
