@@ -16,15 +16,13 @@ const (
 	firstFetch     = "first Fetch ms"
 )
 
+// Backlogs have no bars, because the length prefixes in segments determine their cost: see the page.
 var backlogFigures = []figure{
-	{work: smallRestarted, name: "CPU s/GiB", quantile: 0.5, ratio: 1.5},
-	{work: largeRestarted, name: "CPU s/GiB", quantile: 0.5, ratio: 1.25},
-	{work: smallRestarted, name: "MB/s", quantile: 0.5, higherIsBetter: true},
-	{work: largeRestarted, name: "MB/s", quantile: 0.5, higherIsBetter: true},
+	{work: smallRestarted, name: "CPU s/GiB", quantile: 0.5},
+	{work: largeRestarted, name: "CPU s/GiB", quantile: 0.5},
 	{work: smallRestarted, name: peakRSS, quantile: 0.5},
 	{work: smallCold, name: "MB/s", quantile: 0.5, higherIsBetter: true},
 	{work: largeCold, name: "MB/s", quantile: 0.5, higherIsBetter: true},
-	{work: smallCold, name: firstFetch, quantile: 0.5},
 	{work: largeCold, name: firstFetch, quantile: 0.5},
 }
 

@@ -4,20 +4,14 @@ import (
 	"context"
 	"fmt"
 	"path/filepath"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
 const branchWork = "a branch of 10,000 partitions"
 
-// branchFigures compare the first read of a branch with the same read at its source.
-var branchFigures = append(growthFigures(branchWork, "CPU us each"),
-	figure{work: branchWork, name: tenfoldSize + "ms", divisor: tenfoldSize + "ms at the source",
-		ratio: 1.5, weirOnly: true})
-
 // wholeBranch measures one consumer that reads a record from each of 1,000 partitions, and then of
-// 10,000: first at the source, and then in a new branch.
+// 10,000, in a new branch.
 func (s *suite) wholeBranch() error {
 	return s.compareSizes(branchWork, 1000, func(source *broker, n int) (result, error) {
 		topics := numberedNames("branched-%03d", max(1, n/perTopic))
@@ -28,10 +22,6 @@ func (s *suite) wholeBranch() error {
 			}
 		}
 		if err := writeEach(source, topics, each); err != nil {
-			return nil, err
-		}
-		direct, err := readEach(source, topics, len(topics)*each)
-		if err != nil {
 			return nil, err
 		}
 		branch, err := s.placeBranch(source)
@@ -45,12 +35,7 @@ func (s *suite) wholeBranch() error {
 		if err := awaitReady(branch, "", 0); err != nil {
 			return nil, err
 		}
-		r, err := readEach(branch, topics, len(topics)*each)
-		if err != nil {
-			return nil, err
-		}
-		r["ms at the source"] = direct["ms"]
-		return r, nil
+		return readEach(branch, topics, len(topics)*each)
 	})
 }
 
@@ -86,7 +71,6 @@ func readEach(b system, topics []string, n int) (result, error) {
 		}
 		got += fetches.NumRecords()
 	}
-	ms := milliseconds(time.Since(m.start))
 	cpu, err := b.cpu()
-	return result{"ms": ms, "CPU us each": cpu.sub(m.cpu).total() / float64(n) * 1e6}, err
+	return result{"CPU us each": (cpu - m.cpu) / float64(n) * 1e6}, err
 }

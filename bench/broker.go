@@ -20,7 +20,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// broker is a process that is measured: Kafka, Weir, or a program that forwards to one of them.
+// broker is a process that is measured: Kafka, Weir, or another server such as a proxy.
 // Each has a folder of its own.
 type broker struct {
 	name string   // kafka, weir, or a name for args
@@ -31,9 +31,6 @@ type broker struct {
 	id              int    // in a cluster
 	namespace, host string // its network namespace and its address there, or empty for loopback
 
-	mounted bool // see mountDisk
-
-	program  string           // another binary of Weir
 	control  int              // port of Kafka's controller listener
 	secured  *securedListener // the listener for clients, if it is not the one at port
 	settings []string         // settings: key=value
@@ -52,9 +49,9 @@ var commonSettings = []string{"group.initial.rebalance.delay.ms=0"}
 
 // system is the target of a load: a broker or a cluster.
 type system interface {
-	options() []kgo.Opt  // how clients connect
-	numReplicas() int64  // number of replicas of each record
-	cpu() (usage, error) // sum over all processes
+	options() []kgo.Opt    // how clients connect
+	numReplicas() int64    // number of replicas of each record
+	cpu() (float64, error) // sum over all processes
 }
 
 // newBroker returns a broker that has not been started, with free ports and an empty folder. It
@@ -137,10 +134,10 @@ func (b *broker) start() error {
 	} else {
 		args := []string{"broker"}
 		for _, set := range append([]string{fmt.Sprintf("listeners=PLAINTEXT://127.0.0.1:%d",
-			b.port), "log.dirs=" + filepath.Join(b.dir, "data")}, b.settings...) {
+			b.port), "log.dirs=" + b.dataDir()}, b.settings...) {
 			args = append(args, "--set", set)
 		}
-		program := cmp.Or(b.program, "bin/weir")
+		program := "bin/weir"
 		if b.name == earlierWeir {
 			program = earlierBinary
 		}
@@ -177,6 +174,8 @@ func (b *broker) start() error {
 	return nil
 }
 
+func (b *broker) dataDir() string { return filepath.Join(b.dir, "data") }
+
 // stop ends the process and waits for its end. It sends SIGTERM if clean is set, otherwise SIGKILL.
 func (b *broker) stop(clean bool) error {
 	if b.cmd == nil {
@@ -210,11 +209,6 @@ func (b *broker) remove() error {
 	if err := b.stop(false); err != nil {
 		return err
 	}
-	if b.mounted {
-		if err := runWithoutCgo("umount", "-l", b.dataDir()); err != nil {
-			return err
-		}
-	}
 	return os.RemoveAll(b.dir)
 }
 
@@ -229,30 +223,10 @@ func (b *broker) checkRunning() error {
 	}
 }
 
-// usage is processor time in seconds.
-type usage struct{ user, system float64 }
-
-func (u usage) sub(v usage) usage { return usage{u.user - v.user, u.system - v.system} }
-func (u usage) total() float64    { return u.user + u.system }
-
-const ticksASecond = 100 // the unit of /proc/PID/stat on Linux
-
-// cpu returns the processor time that the process has used since its start.
-func (b *broker) cpu() (usage, error) {
-	text, err := b.proc("stat")
-	if err != nil {
-		return usage{}, err
-	}
-	// The program's name, which comes first, may contain spaces.
-	fields := strings.Fields(text[strings.LastIndexByte(text, ')')+2:])
-	ticks, err := strconv.ParseFloat(fields[11], 64)
-	if err != nil {
-		return usage{}, err
-	}
-	// The clock of the process is more precise than ticks, which matters for small loads.
-	all, err := processorTime(b.pid)
-	user := ticks / ticksASecond
-	return usage{user, all.Seconds() - user}, err
+// cpu returns the CPU time in seconds that the process has used since its start.
+func (b *broker) cpu() (float64, error) {
+	used, err := processorTime(b.pid)
+	return used.Seconds(), cmp.Or(b.checkRunning(), err)
 }
 
 // rss returns the resident memory in MiB.
@@ -279,12 +253,6 @@ func (b *broker) memory(kind string) (float64, error) {
 		}
 	}
 	return 0, fmt.Errorf("/proc/PID/status has no %s line", kind)
-}
-
-// files returns the number of open file descriptors.
-func (b *broker) files() (float64, error) {
-	list, err := os.ReadDir(fmt.Sprintf("/proc/%d/fd", b.pid))
-	return float64(len(list)), err
 }
 
 func (b *broker) proc(name string) (string, error) {

@@ -221,24 +221,3 @@ func (w *wire) returnsEnds(ends *kmsg.ListOffsetsRequest) bool {
 		return p.ErrorCode != 0
 	})
 }
-
-// sumEndOffsets returns the sum of the end offsets: the number of records ever written to a topic.
-func sumEndOffsets(b system, topic string, partitions int) (int64, error) {
-	client, err := kgo.NewClient(b.options()...)
-	if err != nil {
-		return 0, err
-	}
-	defer client.Close()
-	ctx, cancel := context.WithTimeout(context.Background(), maxWait)
-	defer cancel()
-	ends, err := kadm.NewClient(client).ListEndOffsets(ctx, topic)
-	if err != nil {
-		return 0, err
-	}
-	var sum int64
-	for p := range int32(partitions) {
-		end, _ := ends.Lookup(topic, p)
-		sum += end.Offset
-	}
-	return sum, ends.Error()
-}

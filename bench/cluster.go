@@ -76,14 +76,13 @@ func (c *cluster) options() []kgo.Opt {
 func (c *cluster) numReplicas() int64 { return clusterSize }
 
 // cpu returns the sum over all brokers. All of them must be running.
-func (c *cluster) cpu() (sum usage, err error) {
+func (c *cluster) cpu() (sum float64, err error) {
 	for _, b := range c.nodes {
 		u, err := b.cpu()
 		if err != nil {
-			return usage{}, err
+			return 0, err
 		}
-		sum.user += u.user
-		sum.system += u.system
+		sum += u
 	}
 	return sum, nil
 }

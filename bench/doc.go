@@ -16,19 +16,12 @@
 // memory that the host has not yet assigned to the virtual machine takes several times as long as
 // the copy itself.
 //
-// Start reading at suite.go. Loads for one broker are in load.go, latency.go, compressed.go,
-// securedphases.go, starts.go, containers.go, groups.go and transactions.go, that for the schema
-// registry in schemas.go, those for three brokers in replicas.go and failover.go, those for the
-// proxy in proxies.go, and ten times the usual work in large.go. reading.go compares a consumer
-// with an earlier commit, and confluent.go the registry and the REST proxy with Confluent's.
-// disks.go fills and freezes a leader's disk, and repair.go damages a replica and measures the scrub.
-// moves.go measures producers while a replica moves, and steady.go small batches among idle partitions.
-// smallbatches.go measures fsync and backlogs with batches of one record.
-// idle.go measures clusters without clients. limits.go has the loads for a small container,
-// limited.go sets its limits, and cheapclients.go has their clients.
-// network_linux.go measures clusters whose packets links_linux.go delays.
-// tiered.go and branches.go read older records, search.go uses the console, and firstbuild.go
-// compiles the broker. languages.go runs programs in other languages. plaincopy.go has the plain
-// copy that the throughput is compared with. bars.go holds the bars, results.go stores results,
-// report.go compares them, and published.go selects those for page.go and chart.go.
+// A phase exists only if the page shows its figures, or if it checks a memory limit or the growth of
+// costs at ten times the size.
+//
+// Start reading at suite.go, which lists the phases. large.go has those for growth. limits.go has the
+// loads for a small container, limited.go sets its limits, and cheapclients.go has their clients.
+// network_linux.go measures clusters whose packets links_linux.go delays. bars.go holds the bars,
+// results.go stores results, report.go compares them, and published.go selects those for page.go and
+// chart.go.
 package main

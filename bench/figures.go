@@ -23,8 +23,6 @@ type figure struct {
 	divisor string
 	// Kafka is not measured, or its value does not matter
 	weirOnly bool
-	// the value belongs to a proxy in front of each broker, and the bar must hold for both
-	forEachProxy bool
 }
 
 // findValues returns the values of both brokers, or NaN for what was not measured.
@@ -80,10 +78,6 @@ func (f figure) hasBar() bool { return f.ratio > 0 || f.limit > 0 }
 
 // meetsBar reports whether the figure meets its bar.
 func (f figure) meetsBar(kafka, ours float64) bool {
-	if f.forEachProxy {
-		f.forEachProxy = false
-		return f.meetsBar(0, kafka) && f.meetsBar(0, ours)
-	}
 	switch {
 	case f.divisor != "" && f.higherIsBetter:
 		return ours >= f.ratio

@@ -6,13 +6,10 @@ require (
 	github.com/twmb/franz-go v1.22.5
 	github.com/twmb/franz-go/pkg/kadm v1.20.1
 	github.com/twmb/franz-go/pkg/kmsg v1.15.3
-	github.com/xdg-go/scram v1.4.1
 	golang.org/x/sys v0.51.0
 )
 
 require (
 	github.com/klauspost/compress v1.21.0 // indirect
 	github.com/pierrec/lz4/v4 v4.2.0 // indirect
-	github.com/xdg-go/stringprep v1.0.5 // indirect
-	golang.org/x/text v0.45.0 // indirect
 )

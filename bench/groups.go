@@ -70,49 +70,6 @@ func (s *suite) joinAndLeave(b *broker, protocol string, run, n int) (result, er
 	return r, deleteTopic(b, g.topic)
 }
 
-// deaths measures a group of two consumers, and a word count with ten members of a streams group.
-// One member sends a heartbeat, closes its connection and never returns.
-func (s *suite) deaths() error {
-	return s.withBrokers(func(brokers []*broker) error {
-		for _, protocol := range []string{"classic", "consumer"} {
-			err := s.takeTurns(brokers, "a member dies, "+protocol,
-				func(b *broker, run int) (result, error) {
-					return measureDeath(b, protocol, run)
-				})
-			if err != nil {
-				return err
-			}
-		}
-		return s.takeTurns(brokers, "a member of a word count dies, streams", wordCountDies)
-	}, "group.consumer.min.session.timeout.ms=6000", "group.consumer.session.timeout.ms=6000",
-		"group.consumer.min.heartbeat.interval.ms=1000", "group.consumer.heartbeat.interval.ms=2000",
-		"group.streams.min.session.timeout.ms=6000", "group.streams.session.timeout.ms=6000",
-		"group.streams.min.heartbeat.interval.ms=1000", "group.streams.heartbeat.interval.ms=2000")
-}
-
-func measureDeath(b *broker, protocol string, run int) (result, error) {
-	const partitions = 10
-	g, err := newGroup(b, fmt.Sprintf("%s-%d", protocol, run), partitions, 2*time.Millisecond)
-	if err != nil {
-		return nil, err
-	}
-	g.session = 6000
-	members, closeAll, err := g.newMembers(protocol, 2)
-	if err != nil {
-		return nil, err
-	}
-	defer closeAll()
-	if _, err := newRebalance(2, partitions).run(members, time.Now()); err != nil {
-		return nil, err
-	}
-	begin := time.Now()
-	if err := errors.Join(members[1].heartbeat(), members[1].close()); err != nil {
-		return nil, err
-	}
-	ms, err := newRebalance(1, partitions).run(members[:1], begin)
-	return result{"reassigned ms": ms}, err
-}
-
 // committer commits the same offset for some partitions, for a group without members.
 type committer struct {
 	*wire
@@ -194,36 +151,6 @@ func commitConcurrently(
 	return commits, errors.Join(failures...)
 }
 
-// commits measures 100 clients that commit one partition each, as fast as they can.
-func (s *suite) commits() error {
-	const topic = "committed"
-	clients := numberedNames("client-%03d", committers)
-	return s.withBrokers(func(brokers []*broker) error {
-		for _, b := range brokers {
-			if err := prepareCommits(b, topic, 1, clients); err != nil {
-				return err
-			}
-		}
-		return s.takeTurns(brokers, "commits of 100 clients", func(b *broker, _ int) (result, error) {
-			m, err := beginMeasurement(b)
-			if err != nil {
-				return nil, err
-			}
-			limit := m.start.Add(time.Duration(s.seconds(10) * float64(time.Second)))
-			commits, err := commitConcurrently(b, topic, 1, func(client, i int) (string, int64, bool) {
-				return clients[client], int64(i), time.Now().Before(limit)
-			})
-			if err != nil {
-				return nil, err
-			}
-			seconds := time.Since(m.start).Seconds()
-			cpu, err := b.cpu()
-			return result{"commits/s": float64(commits) / seconds,
-				"CPU us/commit": cpu.sub(m.cpu).total() / float64(commits) * 1e6}, err
-		})
-	})
-}
-
 func prepareCommits(b *broker, topic string, partitions int, groups []string) error {
 	if err := createTopic(b, topic, partitions); err != nil {
 		return err
@@ -237,35 +164,6 @@ func prepareCommits(b *broker, topic string, partitions int, groups []string) er
 	}
 	defer w.close()
 	return w.awaitCoordinator(groups...)
-}
-
-// manyGroups measures 10,000 groups with 10 partitions each: the memory, and the time until their
-// offsets are available after a restart.
-func (s *suite) manyGroups() error {
-	const topic, partitions = "committed", 10
-	groups := numberedNames("group-%05d", s.count(10_000))
-	n := len(groups)
-	return s.forEachBroker(func(name string) error {
-		b, err := s.startBroker(name)
-		if err != nil {
-			return err
-		}
-		defer s.discard(b)
-		if err := prepareCommits(b, topic, partitions, groups[:min(n, 500)]); err != nil {
-			return err
-		}
-		if err := commitOnce(b, topic, partitions, groups); err != nil {
-			return err
-		}
-		r, err := measureRestart(b, "OffsetFetch", func() error {
-			return awaitOffsets(b, topic, partitions, groups)
-		})
-		if err != nil {
-			return err
-		}
-		s.addResult("10,000 groups", name, r)
-		return nil
-	})
 }
 
 func numberedNames(format string, n int) (all []string) {

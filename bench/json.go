@@ -10,6 +10,16 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
+var codecs = []struct {
+	name  string
+	codec kgo.CompressionCodec
+}{
+	{"lz4", kgo.Lz4Compression()},
+	{"zstd", kgo.ZstdCompression()},
+	{"snappy", kgo.SnappyCompression()},
+	{"gzip", kgo.GzipCompression()},
+}
+
 func jsonWork(codec string) string { return codec + ", produce JSON" }
 
 func jsonFigures() (all []figure) {

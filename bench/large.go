@@ -33,6 +33,7 @@ var largeFigures = slices.Concat(
 		"first ListOffsets after kill -9 us each"),
 	growthFigures("a partition of 100 GiB", "CPU us each", "KiB each", "start after kill -9 us each",
 		"lookup us"),
+	growthFigures(branchWork, "CPU us each"),
 )
 
 func growthFigures(work string, names ...string) (all []figure) {
@@ -91,7 +92,7 @@ func (s *suite) runOnNewBroker(
 // cost is the state of a broker before some work.
 type cost struct {
 	broker *broker
-	cpu    usage
+	cpu    float64
 	memory float64
 }
 
@@ -114,7 +115,7 @@ func (c cost) perItem(n int) (result, error) {
 	time.Sleep(settlePause) // the broker releases garbage
 	memory, err := c.broker.ownMemory()
 	return result{
-		"CPU us each": cpu.sub(c.cpu).total() / float64(n) * 1e6,
+		"CPU us each": (cpu - c.cpu) / float64(n) * 1e6,
 		"KiB each":    (memory - c.memory) * 1024 / float64(n),
 	}, err
 }
@@ -300,5 +301,5 @@ func lookUp(b *broker, topic string, rounds, records int64) (float64, error) {
 		}
 	}
 	after, err := b.cpu()
-	return after.sub(before).total() / float64(rounds) * 1e6, err
+	return (after - before) / float64(rounds) * 1e6, err
 }

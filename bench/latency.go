@@ -56,7 +56,7 @@ func (s *suite) latency(b system, topic string, rate, size int, seconds float64)
 	return result{
 		"ack p50 ms": quantile(acked, .5), "ack p99 ms": quantile(acked, .99),
 		"end-to-end p50 ms": quantile(arrived, .5), "end-to-end p99 ms": quantile(arrived, .99),
-		"CPU us/record": after.sub(before).total() / float64(n) * 1e6,
+		"CPU us/record": (after - before) / float64(n) * 1e6,
 	}, nil
 }
 

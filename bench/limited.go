@@ -103,7 +103,7 @@ func (b *broker) runLimited(l limits, load func(*tally) result) (_ result, err e
 			r[peakRSS] = max(r[peakRSS], peak)
 		}
 		if now, err := b.cpu(); err == nil {
-			r["CPU s"] = now.sub(before).total()
+			r["CPU s"] = now - before
 		}
 	}
 	if n := t.bytes.Load(); n > 0 {

@@ -4,8 +4,11 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"os"
+	"path/filepath"
 	"slices"
 	"strconv"
+	"strings"
 	"sync"
 	"time"
 
@@ -159,12 +162,26 @@ func (s *suite) crowdedProxy() error {
 }
 
 func (s *suite) crowdGate(name, gate string) error {
-	u := &upstream{proxies: map[string]*broker{}}
-	defer s.discard(u)
-	if err := u.start(name, s.dir, []string{"forwarder", gate}); err != nil {
+	b, err := s.startBroker(name)
+	if err != nil {
 		return err
 	}
-	g, load := u.proxies[gate], s.crowd(proxyWork(gate))
+	defer s.discard(b)
+	g, err := placeBroker(gate, s.dir)
+	if err != nil {
+		return err
+	}
+	defer s.discard(g)
+	if g.args, err = proxyCommand(g, b); err != nil {
+		return err
+	}
+	if err := g.start(); err != nil {
+		return err
+	}
+	if err := awaitReady(g, "", 0); err != nil {
+		return err
+	}
+	load := s.crowd(proxyWork(gate))
 	for _, topic := range load.backlogs {
 		if err := topic.create(g); err != nil {
 			return err
@@ -175,6 +192,24 @@ func (s *suite) crowdGate(name, gate string) error {
 		s.addResult(load.work, name, r)
 	}
 	return err
+}
+
+// proxyCommand returns the command line of g in front of upstream. The name of g is proxy (a port for
+// each broker), --single (one address for all) or encrypt (with that filter).
+func proxyCommand(g, upstream *broker) ([]string, error) {
+	if g.name == "encrypt" {
+		keys, config := filepath.Join(g.dir, "keys.txt"), filepath.Join(g.dir, "proxy.yaml")
+		text := fmt.Sprintf("clusters:\n- upstream: [%q]\n  listen: %s\n  base-port: -1\n  filters:\n"+
+			"  - encrypt: {topics: [small, large], readers: ['*'], key-file: %q}\n", upstream.addr(), g.addr(), keys)
+		return []string{upstream.cmd.Path, "proxy", "--config", config}, errors.Join(
+			os.WriteFile(keys, []byte("1 "+strings.Repeat("A", 43)+"=\n"), 0o600),
+			os.WriteFile(config, []byte(text), 0o644))
+	}
+	args := []string{upstream.cmd.Path, "proxy", "--upstream", upstream.addr(), "--listen", g.addr(), "--base-port", "-1"}
+	if g.name == "--single" {
+		args = append(args, g.name)
+	}
+	return args, nil
 }
 
 // besidePaused measures a consumer with a round trip of 2 ms, alone and beside consumers that do not

@@ -6,6 +6,7 @@ import (
 	"io"
 	"net"
 	"os"
+	"os/exec"
 	"runtime"
 	"sync"
 	"sync/atomic"
@@ -36,7 +37,7 @@ func namespaceOf(id int) string { return fmt.Sprint("node", id) }
 // newLinks needs a private network and mount namespace, whose end removes everything.
 func newLinks() (*links, error) {
 	l := new(links)
-	if err := runWithoutCgo("sh", "-ec", "mount -t tmpfs none /run; ip link set lo up"); err != nil {
+	if err := runCommand("sh", "-ec", "mount -t tmpfs none /run; ip link set lo up"); err != nil {
 		return nil, err
 	}
 	for i := range l.devices {
@@ -50,7 +51,7 @@ func newLinks() (*links, error) {
 			return nil, fmt.Errorf("cannot create a TUN device: %w", err)
 		}
 		l.devices[i] = os.NewFile(uintptr(fd), "far")
-		if err := runWithoutCgo("sh", "-ec", fmt.Sprintf(`ip netns add %[1]s
+		if err := runCommand("sh", "-ec", fmt.Sprintf(`ip netns add %[1]s
 			ip link set far netns %[1]s
 			ip link add name %[1]s type veth peer name near netns %[1]s
 			ip address add 10.0.%[2]d.1/24 dev %[1]s
@@ -143,4 +144,13 @@ func (*links) measure(buffer int) (result, error) {
 	go func() { _, _ = io.Copy(io.Discard, receiver) }() // until the sender is closed
 	rate, err := mibPerSecond(2*time.Second, func() (int, error) { return sender.Write(block) })
 	return result{"round trip ms": roundTrip, "MiB/s": rate}, err
+}
+
+// runCommand runs a command, and returns an error with its output if it fails.
+func runCommand(args ...string) error {
+	cmd := exec.Command(args[0], args[1:]...)
+	if out, err := cmd.CombinedOutput(); err != nil {
+		return fmt.Errorf("%s: %w\n%s", cmd, err, out)
+	}
+	return nil
 }

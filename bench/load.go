@@ -116,7 +116,7 @@ type result map[string]float64
 type measurement struct {
 	system system
 	start  time.Time
-	cpu    usage
+	cpu    float64
 }
 
 // beginMeasurement notes the state before a load.
@@ -130,12 +130,11 @@ func beginMeasurement(b system) (measurement, error) {
 func (m measurement) throughput(records int64, size int) (result, error) {
 	seconds := time.Since(m.start).Seconds()
 	cpu, err := m.system.cpu()
-	used := cpu.sub(m.cpu)
+	used := cpu - m.cpu
 	bytes := float64(records) * float64(size)
 	return result{
-		"CPU s/GiB":      used.total() / (bytes / gib),
-		"user CPU s/GiB": used.user / (bytes / gib),
-		"MB/s":           bytes / 1e6 / seconds,
-		"records/s":      float64(records) / seconds,
+		"CPU s/GiB": used / (bytes / gib),
+		"MB/s":      bytes / 1e6 / seconds,
+		"records/s": float64(records) / seconds,
 	}, err
 }

@@ -12,15 +12,6 @@ import (
 
 func main() {
 	do := measure
-	if len(os.Args) == 4 && os.Args[1] == forwardCommand {
-		do = func() error { return forward(os.Args[2], os.Args[3]) }
-	}
-	if len(os.Args) == 4 && os.Args[1] == copyCommand {
-		do = func() error { return copyFile(os.Args[2], os.Args[3]) }
-	}
-	if len(os.Args) == 3 && os.Args[1] == stormCommand {
-		do = func() error { return failToLogIn(os.Args[2]) }
-	}
 	if len(os.Args) > 1 && os.Args[1] == "network" {
 		do = func() error { return measureNetwork(os.Args[2:]) }
 	}
@@ -57,8 +48,6 @@ func measure() error {
 		"measure nothing, only print all of "+resultsFolder+" with the targets and "+reasonsFile)
 	flag.StringVar(&earlierBinary, "before", "", "an older binary of Weir to measure instead of "+
 		"Kafka; prints what is worse now, and stores nothing")
-	flag.StringVar(&confluentHome, "confluent", "", "a directory of Confluent Platform, with "+
-		"bin/schema-registry-start and bin/kafka-rest-start, for the phase confluent")
 	flag.Parse()
 	if *page {
 		return writePage()

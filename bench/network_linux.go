@@ -32,7 +32,7 @@ const isolatedVariable = "WEIR_BENCH_ISOLATED"
 
 // runIsolated runs measureNetwork in a process with a private network and mount namespace.
 func runIsolated(out io.Writer, args ...string) error {
-	if err := runWithoutCgo("compat-tests/kafka/kafka.sh", "jars", kafkaVersion); err != nil { // needs the real network
+	if err := runCommand("compat-tests/kafka/kafka.sh", "jars", kafkaVersion); err != nil { // needs the real network
 		return err
 	}
 	self := exec.Command("/proc/self/exe", append([]string{"network"}, args...)...)
@@ -168,7 +168,7 @@ func newDistantCluster(name, dir string) (*cluster, error) {
 		name, more = "kafka", tunedKafka
 	}
 	login := fmt.Sprintf(".plain.sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required "+
-		"username=%[1]q password=%[2]q user_%[1]s=%[2]q;", user, password)
+		"username=%[1]q password=%[2]q user_%[1]s=%[2]q;", "bench", "bench-password")
 	return newClusterOn(name, dir, func(b *broker) error {
 		b.namespace, b.host = namespaceOf(b.id), fmt.Sprintf("10.0.%d.2", b.id)
 		listeners := fmt.Sprintf("listeners=PLAINTEXT://%s,NODES://10.1.0.%d:%d,CONTROLLER://10.1.0.%d:%d",

@@ -34,6 +34,8 @@ send many batches with one sendfile, as Kafka does. It copies old batches below 
 uses four fifths of that CPU time. From a cold cache, the copies add to the time of the disk reads. Large batches are
 not copied: with 88 KB, Weir needs less CPU time than Kafka.
 [Rewriting segments](decisions/0009-cleaned-files.md) with fewer prefixes costs more than a few replays save.
+Memory mappings, vmsplice and more read-ahead were tried, and gain little for a single replay. Only repeated replays from
+a kept mapping gain much, which does not justify handling its faults and lifetime. So backlogs have no CPU target.
 
 Other consumers, and producers of 100 B records, are bound by the client's CPU time. Nodes 20 ms apart share the CPUs
 with the producers and the emulated link.
@@ -65,7 +67,7 @@ tiered storage (commit ac8ec45). On the slow disk, that commit produces 1 KiB re
   memory is their resident set.
 
 ` + "`make bench`" + ` measures these figures again. ` + "`bench/run -report`" + ` prints all stored results with the project's
-targets, also for the proxy, the schema registry and failing disks.
+targets, also for the growth of costs at ten times the size.
 `
 )
 

@@ -44,7 +44,7 @@ func TestReportOfKeptPhases(t *testing.T) {
 		"| start, empty | ms | 1000 | 30 | 0.03 | <= 0.02 x | **misses** |\n",
 		// one of Kafka's runs has no such figure
 		"| start, empty | RSS MiB | - | 11 | - | < 25 | not measured |\n",
-		"| 10 GiB | start, clean ms | - | - | - | <= 0.5 x | not measured |\n",
+		"| 10,000 partitions | start, clean ms | - | - | - | <= 0.1 x | not measured |\n",
 		"* start, empty, ms: because\n",
 	} {
 		if !strings.Contains(text, want) {
@@ -62,22 +62,6 @@ func TestQuotient(t *testing.T) {
 	got := f.valueOf([]result{{"a": 12, "b": 10}, {"a": 11, "b": 11}})
 	if got != 1.1 || f.meetsBar(2, got) || !f.meetsBar(1, 1.08) || f.bar() != "<= 1.08" {
 		t.Errorf("got quotient %v with bar %q, want 1.1 with bar \"<= 1.08\"", got, f.bar())
-	}
-}
-
-// A bar of the proxy must hold in front of both brokers.
-func TestFigureBeforeBoth(t *testing.T) {
-	for _, test := range []struct {
-		f         figure
-		good, bad float64
-	}{
-		{figure{divisor: "x", ratio: 1.4, forEachProxy: true}, 1.4, 1.5},
-		{figure{divisor: "x", ratio: 0.8, higherIsBetter: true, forEachProxy: true}, 0.8, 0.7},
-		{figure{limit: 40, forEachProxy: true}, 39, 40},
-	} {
-		if !test.f.meetsBar(test.good, test.good) || test.f.meetsBar(test.bad, test.good) || test.f.meetsBar(test.good, test.bad) {
-			t.Errorf("%s: the bar does not apply to both brokers", test.f.bar())
-		}
 	}
 }
 

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"context"
 	"crypto/ecdsa"
 	"crypto/elliptic"
 	"crypto/rand"
@@ -16,31 +15,19 @@ import (
 	"os"
 	"path/filepath"
 	"strconv"
-	"strings"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
-	"github.com/twmb/franz-go/pkg/sasl/scram"
-	login "github.com/xdg-go/scram"
 )
 
 // securedListener is a secured listener of a broker, which also has a listener without security.
 type securedListener struct {
-	addr       string
-	trust      *tls.Config // nil if the listener has no TLS
-	needsLogin bool        // clients have to log in as user, with SCRAM-SHA-256
+	addr  string
+	trust *tls.Config // nil if the listener has no TLS
 }
 
-const (
-	user       = "bench"
-	password   = "bench-password"
-	iterations = 4096
-)
-
-// startSecured returns a running broker whose clients connect to a listener with the given security
-// protocol.
+// startSecured returns a running broker whose clients connect to a listener with the security protocol
+// SSL or PLAINTEXT.
 func (s *suite) startSecured(name, protocol string) (*broker, error) {
 	b, err := placeBroker(name, s.dir)
 	if err != nil {
@@ -50,10 +37,7 @@ func (s *suite) startSecured(name, protocol string) (*broker, error) {
 	if err != nil {
 		return nil, err
 	}
-	d := &securedListener{
-		addr:       net.JoinHostPort("127.0.0.1", strconv.Itoa(port)),
-		needsLogin: strings.HasPrefix(protocol, "SASL"),
-	}
+	d := &securedListener{addr: net.JoinHostPort("127.0.0.1", strconv.Itoa(port))}
 	advertised := fmt.Sprintf("PLAINTEXT://%s,CLIENTS://%s", b.addr(), d.addr)
 	listeners := advertised
 	if name == "kafka" {
@@ -62,12 +46,7 @@ func (s *suite) startSecured(name, protocol string) (*broker, error) {
 	b.settings = append(b.settings, "listeners="+listeners, "advertised.listeners="+advertised,
 		"inter.broker.listener.name=PLAINTEXT",
 		"listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,CLIENTS:"+protocol)
-	if d.needsLogin {
-		b.settings = append(b.settings, "sasl.enabled.mechanisms=SCRAM-SHA-256",
-			"listener.name.clients.scram-sha-256.sasl.jaas.config="+
-				"org.apache.kafka.common.security.scram.ScramLoginModule required;")
-	}
-	if strings.HasSuffix(protocol, "SSL") {
+	if protocol == "SSL" {
 		file := filepath.Join(b.dir, "keystore.pem")
 		if d.trust, err = writeCertificate(file); err != nil {
 			return nil, err
@@ -79,11 +58,6 @@ func (s *suite) startSecured(name, protocol string) (*broker, error) {
 	}
 	if err := awaitReady(b, "", 0); err != nil {
 		return nil, err
-	}
-	if d.needsLogin {
-		if err := createUser(b); err != nil {
-			return nil, err
-		}
 	}
 	b.secured = d
 	return b, nil
@@ -120,77 +94,10 @@ func writeCertificate(file string) (*tls.Config, error) {
 	return &tls.Config{RootCAs: pool, ServerName: "127.0.0.1"}, os.WriteFile(file, text, 0o600)
 }
 
-func createUser(b *broker) error {
-	client, err := kgo.NewClient(b.options()...)
-	if err != nil {
-		return err
-	}
-	defer client.Close()
-	ctx, cancel := context.WithTimeout(context.Background(), maxWait)
-	defer cancel()
-	created, err := kadm.NewClient(client).AlterUserSCRAMs(ctx, nil, []kadm.UpsertSCRAM{
-		{User: user, Mechanism: kadm.ScramSha256, Iterations: iterations, Password: password},
-	})
-	return errors.Join(err, created.Error())
-}
-
 func (d *securedListener) options() []kgo.Opt {
 	opts := []kgo.Opt{kgo.SeedBrokers(d.addr)}
 	if d.trust != nil {
 		opts = append(opts, kgo.DialTLSConfig(d.trust))
 	}
-	if d.needsLogin {
-		opts = append(opts, kgo.SASL(scram.Auth{User: user, Pass: password}.AsSha256Mechanism()))
-	}
 	return opts
-}
-
-// errRefused is the error of a login with a wrong password.
-var errRefused = errors.New("the broker refused the login")
-
-// connect connects and logs in. A login.Client hashes its password once, for any number of logins.
-func (d *securedListener) connect(who *login.Client) (*wire, error) {
-	conn, err := net.DialTimeout("tcp", d.addr, maxWait)
-	if err != nil {
-		return nil, err
-	}
-	if d.trust != nil {
-		conn = tls.Client(conn, d.trust)
-	}
-	w := newWire(conn)
-	if err := w.login(who); err != nil {
-		w.close()
-		return nil, err
-	}
-	return w, nil
-}
-
-func (w *wire) login(who *login.Client) error {
-	hello := kmsg.NewPtrSASLHandshakeRequest()
-	hello.Mechanism = "SCRAM-SHA-256"
-	if _, err := w.call(hello, 1); err != nil {
-		return err
-	}
-	talk := who.NewConversation()
-	for challenge := ""; !talk.Done(); {
-		message, err := talk.Step(challenge)
-		if err != nil {
-			return err
-		}
-		if talk.Done() { // the broker has proved that it knows the password
-			return nil
-		}
-		token := kmsg.NewPtrSASLAuthenticateRequest()
-		token.SASLAuthBytes = []byte(message)
-		r, err := w.call(token, 2)
-		if err != nil {
-			return err
-		}
-		answer := r.(*kmsg.SASLAuthenticateResponse)
-		if answer.ErrorCode != 0 {
-			return errRefused
-		}
-		challenge = string(answer.SASLAuthBytes)
-	}
-	return nil
 }

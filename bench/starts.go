@@ -1,7 +1,6 @@
 package main
 
 import (
-	"fmt"
 	"time"
 )
 
@@ -76,35 +75,6 @@ func (s *suite) startEmpty() error {
 	})
 }
 
-// memory measures the memory with 1,000 partitions, before and after a load of 4 GiB.
-func (s *suite) memory() error {
-	return s.forEachBroker(func(name string) error {
-		b, err := s.startBroker(name)
-		if err != nil {
-			return err
-		}
-		defer s.discard(b)
-		partitions := s.count(1000)
-		if err := createTopic(b, "many", partitions); err != nil {
-			return err
-		}
-		if err := awaitReady(b, "many", partitions); err != nil {
-			return err
-		}
-		time.Sleep(settlePause)
-		before, err := b.rss()
-		if err != nil {
-			return err
-		}
-		if _, err := s.produce(b, "many", s.bytes(4*gib), 1024); err != nil {
-			return err
-		}
-		after, err := b.rss()
-		s.addResult("1,000 partitions", name, result{"RSS MiB": before, "RSS after 4 GiB MiB": after})
-		return err
-	})
-}
-
 // manyPartitions measures the creation of 1,000 partitions and of 9,000 more, and then starts with
 // all of them. Kafka has two runs at most, because each takes it up to four minutes.
 func (s *suite) manyPartitions() error {
@@ -137,10 +107,6 @@ func (s *suite) manyPartitions() error {
 			}
 			r[topic.figure] = milliseconds(time.Since(begin))
 		}
-		time.Sleep(settlePause)
-		if r["open files"], err = b.files(); err != nil {
-			return err
-		}
 		for _, clean := range []bool{true, false} {
 			if err := b.stop(clean); err != nil {
 				return err
@@ -159,43 +125,4 @@ func startFigure(clean bool) string {
 		return "start, clean ms"
 	}
 	return "start after kill -9 ms"
-}
-
-// startWithData measures starts with 10 GiB of data, first after a kill and then after a clean
-// stop.
-func (s *suite) startWithData() error {
-	return s.forEachBroker(func(name string) error {
-		b, err := s.startBroker(name)
-		if err != nil {
-			return err
-		}
-		defer s.discard(b)
-		if err := createTopic(b, "data", 6); err != nil {
-			return err
-		}
-		if err := awaitReady(b, "data", 6); err != nil {
-			return err
-		}
-		if _, err := s.produce(b, "data", s.bytes(10*gib), 1024); err != nil {
-			return err
-		}
-		r := result{}
-		for _, clean := range []bool{false, true} {
-			if err := b.stop(clean); err != nil {
-				return err
-			}
-			if r[startFigure(clean)], err = timedStart(b, "data", 6); err != nil {
-				return err
-			}
-		}
-		sum, err := sumEndOffsets(b, "data", 6)
-		if err != nil {
-			return err
-		}
-		if want := s.bytes(10*gib) / 1024; sum < want {
-			return fmt.Errorf("after the restarts, the topic has %d records, want %d", sum, want)
-		}
-		s.addResult("10 GiB", name, r)
-		return nil
-	})
 }

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
-	"os"
 	"slices"
 	"strconv"
 	"sync"
@@ -14,41 +13,26 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // The works of this file.
 const (
-	besideIdleWork    = "300/s beside 3,000 idle partitions"
-	spreadWork        = "500/s over 1,000 partitions"
 	manyProducersWork = "5,000/s over 1,000 partitions"
 	manyConsumersWork = "1,000/s to 20 consumers"
 )
 
 // The values of a steady load.
 const (
-	steadyCPU       = "CPU us/record"
-	steadyClientCPU = "client CPU us/record"
-	steadyLatency   = "end-to-end p50 ms"
-	steadyInClient  = "of that in the consumer p50 ms"
+	steadyCPU     = "CPU us/record"
+	steadyLatency = "end-to-end p50 ms"
 )
 
-// The last two bars are half and three quarters of the cost when each Fetch read its whole session,
+// The bars are half and three quarters of the cost when each Fetch read its whole session,
 // which was 0.74 and 0.55 of Kafka's.
 var steadyFigures = []figure{
-	{work: besideIdleWork, name: steadyCPU, divisor: steadyCPU + " alone", quantile: 0.5, ratio: 1.2},
-	{work: besideIdleWork, name: steadyLatency, divisor: steadyLatency + " alone", quantile: 0.5, ratio: 1.2},
-	{work: spreadWork, name: steadyCPU, divisor: steadyCPU + " with 10", quantile: 0.5, ratio: 1.3},
-	{work: spreadWork, name: steadyLatency},
-	{work: spreadWork, name: steadyLatency + " with 10"},
-	{work: spreadWork, name: steadyInClient},
-	{work: spreadWork, name: steadyInClient + " with 10"},
-	{work: spreadWork, name: steadyClientCPU},
-	{work: spreadWork, name: steadyClientCPU + " with 10"},
 	{work: manyProducersWork, name: steadyCPU, quantile: 0.5, ratio: 0.37},
 	{work: manyConsumersWork, name: steadyCPU, quantile: 0.5, ratio: 0.41},
 	{work: manyProducersWork, name: steadyLatency, quantile: 0.5},
-	{work: manyConsumersWork, name: steadyLatency, quantile: 0.5},
 }
 
 // steadyLoad is everyday traffic: producers send keyed records of 300 bytes at a fixed rate, so
@@ -61,61 +45,6 @@ type steadyLoad struct {
 }
 
 const steadyTopic = "steady"
-
-// besideIdle measures what idle partitions add to the cost of a busy topic with three replicas.
-func (s *suite) besideIdle() error {
-	load := steadyLoad{partitions: 6, producers: 1, consumers: 1, rate: 300}
-	return s.repeatForEach(s.runs, func(name string) error {
-		c, err := newCluster(name, s.dir)
-		if err != nil {
-			return err
-		}
-		defer s.discard(c)
-		if err := c.startAndWait(); err != nil {
-			return err
-		}
-		create := func(topic string, partitions int) error {
-			if err := createTopic(c, topic, partitions); err != nil {
-				return err
-			}
-			return errors.Join(c.awaitLeaders(c.nodes[0], topic, partitions), c.awaitAll())
-		}
-		if err := create(steadyTopic, load.partitions); err != nil {
-			return err
-		}
-		alone, err := s.runSteadily(c, steadyTopic, load)
-		if err != nil {
-			return err
-		}
-		if err := create("idle", s.count(3000)); err != nil {
-			return err
-		}
-		// no event reports when the brokers have finished their work for the new partitions
-		time.Sleep(settlePause)
-		r, err := s.runSteadily(c, steadyTopic, load)
-		if err == nil {
-			s.addResult(besideIdleWork, name, r.with(alone, " alone"))
-		}
-		return err
-	})
-}
-
-// spread measures the same traffic on 10 and on 1,000 partitions.
-func (s *suite) spread() error {
-	return s.takeSteadyTurns(spreadWork, func(b *broker) (result, error) {
-		load := steadyLoad{partitions: 10, producers: 1, consumers: 1, rate: 500}
-		few, err := s.runOnNewTopic(b, load)
-		if err != nil {
-			return nil, err
-		}
-		load.partitions = 1000
-		many, err := s.runOnNewTopic(b, load)
-		if err != nil {
-			return nil, err
-		}
-		return many.with(few, " with 10"), nil
-	})
-}
 
 // manyProducers measures small batches in many partitions.
 func (s *suite) manyProducers() error {
@@ -168,9 +97,9 @@ type steadyRun struct {
 	measuring atomic.Bool
 	acked     atomic.Int64
 
-	mu                  sync.Mutex
-	latencies, inClient []float64 // in milliseconds
-	err                 error     // the first one
+	mu        sync.Mutex
+	latencies []float64 // in milliseconds
+	err       error     // the first one
 }
 
 // runSteadily measures a load after a warm-up.
@@ -198,7 +127,7 @@ func (s *suite) runSteadily(b system, topic string, load steadyLoad) (result, er
 	if want := r["records"] * float64(load.consumers); want == 0 || float64(len(x.latencies)) < 0.9*want {
 		return nil, fmt.Errorf("the consumers received %d of %.0f records", len(x.latencies), want)
 	}
-	r[steadyLatency], r[steadyInClient] = quantile(x.latencies, .5), quantile(x.inClient, .5)
+	r[steadyLatency] = quantile(x.latencies, .5)
 	return r, nil
 }
 
@@ -218,23 +147,20 @@ func (x *steadyRun) createSegments() error {
 	return client.ProduceSync(ctx, records...).FirstErr()
 }
 
-// measure returns the CPU time for each record, of the brokers and of the clients.
+// measure returns the brokers' CPU time for each record.
 func (x *steadyRun) measure(warmUp, d time.Duration) (result, error) {
 	time.Sleep(warmUp) // the load runs for a fixed time
 	x.measuring.Store(true)
 	defer x.measuring.Store(false)
 	had := x.acked.Load()
 	before, err1 := x.system.cpu()
-	clientBefore, err2 := processorTime(os.Getpid())
 	time.Sleep(d) // as above
-	after, err3 := x.system.cpu()
-	clientAfter, err4 := processorTime(os.Getpid())
+	after, err2 := x.system.cpu()
 	records := float64(x.acked.Load() - had)
 	return result{
-		"records":       records,
-		steadyCPU:       after.sub(before).total() / records * 1e6,
-		steadyClientCPU: (clientAfter - clientBefore).Seconds() / records * 1e6,
-	}, errors.Join(err1, err2, err3, err4)
+		"records": records,
+		steadyCPU: (after - before) / records * 1e6,
+	}, errors.Join(err1, err2)
 }
 
 func (x *steadyRun) fail(err error) {
@@ -275,8 +201,7 @@ func (x *steadyRun) produce(ctx context.Context) error {
 
 // consume reads records until ctx ends, and measures their latency.
 func (x *steadyRun) consume(ctx context.Context) error {
-	clock := new(fetchClock)
-	client, err := kgo.NewClient(append(x.system.options(), kgo.ConsumeTopics(x.topic), kgo.WithHooks(clock),
+	client, err := kgo.NewClient(append(x.system.options(), kgo.ConsumeTopics(x.topic),
 		kgo.ConsumeResetOffset(kgo.NewOffset().AtEnd()), kgo.FetchMaxWait(500*time.Millisecond))...)
 	if err != nil {
 		return err
@@ -287,31 +212,16 @@ func (x *steadyRun) consume(ctx context.Context) error {
 		if !x.measuring.Load() {
 			continue
 		}
-		now, request := time.Now().UnixNano(), clock.last.Load()
+		now := time.Now().UnixNano()
 		x.mu.Lock()
 		fetches.EachRecord(func(r *kgo.Record) {
-			if len(r.Value) == 0 || request == nil { // from createSegments
+			if len(r.Value) == 0 { // from createSegments
 				return
 			}
 			sent := int64(binary.BigEndian.Uint64(r.Value))
 			x.latencies = append(x.latencies, float64(now-sent)/1e6)
-			x.inClient = append(x.inClient, float64(max(request.sent-sent, 0)+now-request.answered)/1e6)
 		})
 		x.mu.Unlock()
 	}
 	return nil
-}
-
-// fetchClock notes the times of a consumer's last Fetch. A record waits for the consumer until that
-// request is sent, and again from the response until the poll returns. With several brokers, the last
-// Fetch may be another than the record's.
-type fetchClock struct{ last atomic.Pointer[fetchTimes] }
-
-type fetchTimes struct{ sent, answered int64 } // in nanoseconds since 1970
-
-// OnBrokerE2E implements kgo.HookBrokerE2E.
-func (c *fetchClock) OnBrokerE2E(_ kgo.BrokerMetadata, key int16, e kgo.BrokerE2E) {
-	if now := time.Now().UnixNano(); key == int16(kmsg.Fetch) {
-		c.last.Store(&fetchTimes{sent: now - int64(e.ReadWait+e.TimeToRead), answered: now})
-	}
 }

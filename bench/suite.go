@@ -7,8 +7,6 @@ import (
 	"regexp"
 	"slices"
 	"time"
-
-	"github.com/twmb/franz-go/pkg/kgo"
 )
 
 // suite is a run of the benchmark.
@@ -44,62 +42,29 @@ var errSkipped = errors.New("skipped")
 // phases lists all phases in the order in which they run.
 var phases = []phase{
 	{"throughput", (*suite).throughput},
-	{"reading", (*suite).reading},
-	{"compressed", (*suite).compressed},
 	{"json", (*suite).compressedJSON},
 	{"latency", (*suite).latencies},
-	{"besideidle", (*suite).besideIdle},
-	{"spread", (*suite).spread},
 	{"manyproducers", (*suite).manyProducers},
 	{"manyconsumers", (*suite).manyConsumers},
 	{"flush", (*suite).flushed},
 	{"backlog", (*suite).readBacklog},
 	{"tls", (*suite).encrypted},
-	{"logins", (*suite).logins},
-	{"refusals", (*suite).refusals},
 	{"start", (*suite).startEmpty},
-	{"containers", (*suite).containers},
-	{"languages", (*suite).startFromTests},
-	{"memory", (*suite).memory},
 	{"partitions", (*suite).manyPartitions},
-	{"data", (*suite).startWithData},
-	{"kafkadata", (*suite).kafkaData},
 	{"groups", (*suite).groups},
-	{"death", (*suite).deaths},
 	{"connections", (*suite).manyConnections},
 	{"largegroups", (*suite).largeGroups},
 	{"offsets", (*suite).manyOffsets},
 	{"written", (*suite).writtenPartitions},
 	{"longlog", (*suite).longLog},
-	{"commits", (*suite).commits},
-	{"share", (*suite).shareGroups},
-	{"manygroups", (*suite).manyGroups},
 	{"transactions", (*suite).transactions},
-	{"txnoverhead", (*suite).overhead},
-	{"txnids", (*suite).transactionalIDs},
 	{"replication", (*suite).replication},
 	{"distant", (*suite).distant},
-	{"followers", (*suite).followerReads},
 	{"failover", (*suite).failover},
-	{"disks", (*suite).disks},
-	{"repair", (*suite).repair},
-	{"moves", (*suite).moves},
 	{"clusterstart", (*suite).clusterStart},
-	{"replicas", (*suite).manyReplicas},
 	{"idlekafka", (*suite).idleBesideKafka},
-	{"idle", (*suite).idleCluster},
-	{"idlenodes", (*suite).largeIdleClusters},
-	{"schemas", (*suite).schemas},
-	{"confluent", (*suite).confluent},
-	{"tiered", (*suite).readTieredFolder},
 	{"uploads", (*suite).uploadTiered},
-	{"s3", (*suite).readTieredS3},
 	{"branch", (*suite).wholeBranch},
-	{"search", (*suite).search},
-	{"firstbuild", (*suite).firstBuild},
-	{"proxy", (*suite).proxied},
-	{"proxylatency", (*suite).proxiedLatency},
-	{"proxymemory", (*suite).proxiedIdle},
 	{"limitscatchup", (*suite).catchUp},
 	{"limitsclients", (*suite).crowded},
 	{"limitspaused", (*suite).besidePaused},
@@ -126,7 +91,7 @@ func (s *suite) run() error {
 			fmt.Fprintf(os.Stderr, "bench: %s: %v\n", p.name, err)
 			continue
 		}
-		if err != nil { // the others may take hours, and are worth having
+		if err != nil { // the others take an hour, and are worth having
 			fmt.Fprintf(os.Stderr, "bench: %s: %v\n", p.name, err)
 			failed = errors.Join(failed, fmt.Errorf("%s: %w", p.name, err))
 		}
@@ -263,16 +228,14 @@ func (s *suite) takeTurns(
 
 // produceAndConsume writes to a new topic with six partitions, reads the records and deletes the
 // topic.
-func (s *suite) produceAndConsume(
-	b *broker, topic string, bytes int64, size int, opts ...kgo.Opt,
-) (produced, consumed result, err error) {
+func (s *suite) produceAndConsume(b *broker, topic string, bytes int64, size int) (produced, consumed result, err error) {
 	if err := createTopic(b, topic, 6); err != nil {
 		return nil, nil, err
 	}
 	if err := awaitReady(b, topic, 6); err != nil {
 		return nil, nil, err
 	}
-	if produced, err = s.produce(b, topic, bytes, size, opts...); err != nil {
+	if produced, err = s.produce(b, topic, bytes, size); err != nil {
 		return nil, nil, err
 	}
 	if consumed, err = s.consume(b, topic, bytes, size); err != nil {
@@ -290,10 +253,6 @@ func (s *suite) throughput() error {
 			name  string
 		}{{1024, 2 * gib, "1 KiB"}, {100, gib / 2, "100 B"}} {
 			for run := range s.runs + 1 {
-				in, out, err := measurePlainCopy(s.dir, s.bytes(w.bytes))
-				if err != nil {
-					return fmt.Errorf("a plain copy: %w", err)
-				}
 				for _, b := range orderOfRun(brokers, run) {
 					produced, consumed, err := s.produceAndConsume(b,
 						fmt.Sprintf("load-%d-%d", w.size, run),
@@ -304,8 +263,6 @@ func (s *suite) throughput() error {
 					if run == 0 { // a warm-up with this record size
 						continue
 					}
-					produced[plainCopy] = in
-					consumed[plainCopy] = out
 					s.addResult("produce "+w.name, b.name, produced)
 					s.addResult("consume "+w.name, b.name, consumed)
 				}
@@ -313,6 +270,32 @@ func (s *suite) throughput() error {
 		}
 		return nil
 	})
+}
+
+// encrypted measures producing and consuming at full speed over TLS, after two warm-ups.
+func (s *suite) encrypted() error {
+	var brokers []*broker
+	for _, name := range s.names {
+		b, err := s.startSecured(name, "SSL")
+		if err != nil {
+			return err
+		}
+		defer s.discard(b)
+		brokers = append(brokers, b)
+	}
+	for run := range s.runs + 2 {
+		for _, b := range orderOfRun(brokers, run) {
+			produced, consumed, err := s.produceAndConsume(b, fmt.Sprint("encrypted-", run), s.bytes(gib), 1024)
+			if err != nil {
+				return err
+			}
+			if run > 1 {
+				s.addResult("TLS, produce 1 KiB", b.name, produced)
+				s.addResult("TLS, consume 1 KiB", b.name, consumed)
+			}
+		}
+	}
+	return nil
 }
 
 // latencies measures latency at constant, moderate rates.

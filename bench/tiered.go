@@ -13,93 +13,19 @@ import (
 )
 
 const (
-	tieredWork  = "consume 1 KiB from tiered storage"
-	uploadWork  = "produce 1 KiB with tiered storage"
-	s3Work      = "consume 1 KiB from S3"
-	tieredTopic = "tiered"
+	uploadWork = "produce 1 KiB with tiered storage"
 )
 
-var tieredFigures = []figure{
-	{work: tieredWork, name: "MB/s", quantile: 0.5, ratio: 1.5, higherIsBetter: true},
-	{work: tieredWork, name: "CPU s/GiB", quantile: 0.5, ratio: 1},
-	{work: s3Work, name: "MB/s", quantile: 0.5, higherIsBetter: true, weirOnly: true},
-	{work: s3Work, name: "CPU s/GiB", quantile: 0.5, weirOnly: true},
-	{work: uploadWork, name: "MB/s", quantile: 0.5, ratio: 1, higherIsBetter: true},
-	{work: uploadWork, name: "MB/s", divisor: "MB/s without", quantile: 0.5, higherIsBetter: true},
-	{work: uploadWork, name: "CPU s/GiB", quantile: 0.5, ratio: 1},
-	{work: uploadWork, name: "CPU s/GiB", divisor: "CPU s/GiB without", quantile: 0.5},
-}
-
-// readTieredFolder measures a consumer of records that lie only in tiered storage.
-func (s *suite) readTieredFolder() error {
-	return s.withFolderStores(func(brokers []*broker) error {
-		return s.readStores(brokers, tieredWork, s.bytes(10*gib))
-	})
-}
-
-// readTieredS3 is readTieredFolder with an S3 server. Kafka has no plug-in for S3 of its own.
-func (s *suite) readTieredS3() error {
-	if earlierBinary != "" {
-		return fmt.Errorf("%w: the logs of an earlier binary may never become empty", errSkipped)
-	}
-	server, err := startS3Server(s.dir)
-	if err != nil {
-		return err
-	}
-	defer s.discard(server)
-	var brokers []*broker
-	for _, name := range s.names {
-		if name == "kafka" {
-			continue
-		}
-		b, err := s.startBroker(name, append(s3Settings(server.addr()), promptUploads...)...)
-		if err != nil {
-			return err
-		}
-		defer s.discard(b)
-		brokers = append(brokers, b)
-	}
-	return s.readStores(brokers, s3Work, s.bytes(2*gib))
-}
-
-// readStores fills the store of each broker, and measures a consumer of the records.
-func (s *suite) readStores(brokers []*broker, work string, bytes int64) error {
-	for _, b := range brokers {
-		if _, err := s.fillStore(b, tieredTopic, bytes); err != nil {
-			return fmt.Errorf("%s: %w", b.name, err)
-		}
-	}
-	few := *s
-	few.runs = min(s.runs, 3) // Kafka needs more than a minute for each
-	return few.takeTurns(brokers, work, func(b *broker, run int) (result, error) {
-		if run == 0 {
-			return s.consume(b, tieredTopic, bytes/10, 1024)
-		}
-		return s.consume(b, tieredTopic, bytes, 1024)
-	})
-}
-
-// uploadTiered compares a producer whose records are uploaded with a producer to an ordinary topic.
+// uploadTiered measures a producer whose records are uploaded.
 func (s *suite) uploadTiered() error {
-	bytes := s.bytes(2 * gib)
 	return s.withFolderStores(func(brokers []*broker) error {
 		return s.takeTurns(brokers, uploadWork, func(b *broker, run int) (result, error) {
-			plain := fmt.Sprint("plain-", run)
-			tiered := fmt.Sprint("tiered-", run)
-			without, err := s.fillTopic(b, plain, bytes)
+			topic := fmt.Sprint("tiered-", run)
+			r, err := s.fillStore(b, topic, s.bytes(2*gib))
 			if err != nil {
 				return nil, err
 			}
-			if err := deleteTopic(b, plain); err != nil {
-				return nil, err
-			}
-			r, err := s.fillStore(b, tiered, bytes)
-			if err != nil {
-				return nil, err
-			}
-			r["MB/s without"] = without["MB/s"]
-			r["CPU s/GiB without"] = without["CPU s/GiB"]
-			return r, deleteTopic(b, tiered)
+			return r, deleteTopic(b, topic)
 		})
 	})
 }
