@@ -24,6 +24,7 @@ var topics = []topic{
 		{work: uploadWork, name: "MB/s", quantile: 0.5, ratio: 1, higherIsBetter: true},
 		{work: uploadWork, name: "CPU s/GiB", quantile: 0.5, ratio: 1},
 	}},
+	{"Kafka's perf tools", perfToolFigures},
 	{"Latency", []figure{
 		{work: "1,000/s of 100 B", name: "end-to-end p50 ms", ratio: 0.6},
 		{work: "1,000/s of 100 B", name: "ack p99 ms", ratio: 0.4},

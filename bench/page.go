@@ -55,8 +55,8 @@ tiered storage (commit ac8ec45). On the slow disk, that commit produces 1 KiB re
 
 * Unless a table is listed below, the figures are of %s
 * Brokers and clients share the machine, so the figures say nothing about real networks or large servers. Compare the
-  ratios: absolute figures vary on a virtual machine. The client is franz-go, except for backlogs, JSON and
-  ` + "`flush.messages=1`" + `, which use a minimal client of the benchmark.
+  ratios: absolute figures vary on a virtual machine. The client is franz-go, except for Kafka's perf tools, and for
+  backlogs, JSON and ` + "`flush.messages=1`" + `, which use a minimal client of the benchmark.
 * Kafka has a 1 GiB heap and its standard JVM options, and deletes files after one second. Unless a row says otherwise,
   both brokers use their default configs and acknowledge records without fsync, but groups do not wait:
   ` + "`group.initial.rebalance.delay.ms`" + ` is 0, and so is ` + "`group.consumer.assignment.interval.ms`" + ` when members join.

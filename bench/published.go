@@ -41,6 +41,16 @@ var headline = section{"the first table", []string{"start", "throughput", "laten
 }}
 
 var sections = []section{
+	{"Kafka's perf tools", []string{"perftools"},
+		"Kafka's Java tools `kafka-producer-perf-test.sh` and `kafka-consumer-perf-test.sh` run with their default " +
+			"configs:\n700,000 records of 1,000 B to six partitions, with `--throughput -1`. Weir is restarted before " +
+			"the replay, while\nKafka's JVM stays warm. Throughput is the records per second that the tools report, in " +
+			"units of 10⁶ bytes.", []row{
+			{"Produce with the perf tool", perfProduceWork, "MB/s", "MB/s"},
+			{"CPU time to produce with the perf tool", perfProduceWork, "CPU s/GiB", "s/GiB"},
+			{"Replay with the perf tool", perfConsumeWork, "MB/s", "MB/s"},
+			{"CPU time to serve that replay", perfConsumeWork, "CPU s/GiB", "s/GiB"},
+		}},
 	{"Throughput and CPU time", []string{"throughput", "tls", "uploads"}, "", []row{
 		{"Produce 100 B records", "produce 100 B", "records/s", "records/s"},
 		{"CPU time to produce 100 B records", "produce 100 B", "CPU s/GiB", "s/GiB"},

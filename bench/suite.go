@@ -42,6 +42,7 @@ var errSkipped = errors.New("skipped")
 // phases lists all phases in the order in which they run.
 var phases = []phase{
 	{"throughput", (*suite).throughput},
+	{"perftools", (*suite).perfTools},
 	{"json", (*suite).compressedJSON},
 	{"latency", (*suite).latencies},
 	{"manyproducers", (*suite).manyProducers},
