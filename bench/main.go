@@ -12,6 +12,9 @@ import (
 
 func main() {
 	do := measure
+	if len(os.Args) == 4 && os.Args[1] == bareName {
+		do = func() error { return serveBare(os.Args[2], os.Args[3]) }
+	}
 	if len(os.Args) > 1 && os.Args[1] == "network" {
 		do = func() error { return measureNetwork(os.Args[2:]) }
 	}

@@ -21,6 +21,10 @@ lowest and highest in parentheses.
 %s
 ![Weir's advantage over Kafka in each row of the table above](benchmarks.svg)
 `
+	pageBare = `
+A [bare server](../bench/bare.go) in Go that only reads each request, appends its batch to a file and responds needs
+%s, or %s times Kafka's CPU time. Weir needs %s times the bare server's.
+`
 	pageTail = `
 ## Where Weir is not faster
 
@@ -134,6 +138,12 @@ func formatPage(all []outcome, head outcome, first []measured) (string, error) {
 			page.WriteString(s.note + "\n\n")
 		}
 		page.WriteString(formatTable(rows))
+		for _, m := range rows {
+			if bare, err := o.sample(m.row, bareName); err == nil {
+				fmt.Fprintf(&page, pageBare, bare.format(m.unit), twoDigits(bare.median/m.kafka.median),
+					twoDigits(m.weir.median/bare.median))
+			}
+		}
 		notAhead += listNotAhead(rows)
 	}
 	if notAhead == "" {

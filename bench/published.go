@@ -71,6 +71,11 @@ var sections = []section{
 			{"CPU time with 20 consumers", manyConsumersWork, steadyCPU, "µs/record"},
 			{"Produce with `flush.messages=1` to 200 partitions", flushWork, "records/s", "records/s"},
 		}},
+	{"Many small producers", []string{"smallproducers"},
+		"200 idempotent producers each send 25 keyed records of 300 B a second to 12 partitions, so a request has one " +
+			"record.\nThere are no consumers.", []row{
+			{"CPU time with 200 producers", smallProducersWork, steadyCPU, "µs/record"},
+		}},
 	{"Backlogs", []string{"backlog"},
 		"A backlog has 8 MiB in each of 48 partitions. The Java producer's default batch size is 16 KB. Weir is " +
 			"restarted\nbefore each run, while Kafka's JVM stays warm. Twenty consumers read the backlog from the page " +
@@ -179,22 +184,31 @@ func (s section) mergePhases(all []outcome) (outcome, error) {
 	return merged, nil
 }
 
-// measure looks up the runs of rows. A run that lacks a value is an error.
+// sample looks up one broker's runs of a row. A run that lacks the value is an error.
+func (o outcome) sample(r row, broker string) (sample, error) {
+	var values []float64
+	for _, run := range o.Works[r.work][broker] {
+		values = append(values, run.value(r.name))
+	}
+	if len(values) == 0 || slices.ContainsFunc(values, math.IsNaN) {
+		return sample{}, fmt.Errorf("%s has no %q for %q: run make bench", broker, r.name, r.work)
+	}
+	return newSample(values), nil
+}
+
+// measure looks up the runs of rows.
 func (o outcome) measure(rows []row) ([]measured, error) {
 	var all []measured
 	for _, r := range rows {
 		m := measured{row: r, higherIsBetter: slices.ContainsFunc(figures, func(f figure) bool {
 			return f.work == r.work && f.name == r.name && f.higherIsBetter
 		})}
-		for broker, into := range map[string]*sample{"kafka": &m.kafka, "weir": &m.weir} {
-			var values []float64
-			for _, run := range o.Works[r.work][broker] {
-				values = append(values, run.value(r.name))
-			}
-			if len(values) == 0 || slices.ContainsFunc(values, math.IsNaN) {
-				return nil, fmt.Errorf("%s has no %q for %q: run make bench", broker, r.name, r.work)
-			}
-			*into = newSample(values)
+		var err error
+		if m.kafka, err = o.sample(r, "kafka"); err != nil {
+			return nil, err
+		}
+		if m.weir, err = o.sample(r, "weir"); err != nil {
+			return nil, err
 		}
 		all = append(all, m)
 	}

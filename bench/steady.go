@@ -17,8 +17,9 @@ import (
 
 // The works of this file.
 const (
-	manyProducersWork = "5,000/s over 1,000 partitions"
-	manyConsumersWork = "1,000/s to 20 consumers"
+	manyProducersWork  = "5,000/s over 1,000 partitions"
+	smallProducersWork = "5,000/s from 200 producers"
+	manyConsumersWork  = "1,000/s to 20 consumers"
 )
 
 // The values of a steady load.
@@ -27,11 +28,12 @@ const (
 	steadyLatency = "end-to-end p50 ms"
 )
 
-// The bars are half and three quarters of the cost when each Fetch read its whole session,
+// The first two bars are half and three quarters of the cost when each Fetch read its whole session,
 // which was 0.74 and 0.55 of Kafka's.
 var steadyFigures = []figure{
 	{work: manyProducersWork, name: steadyCPU, quantile: 0.5, ratio: 0.37},
 	{work: manyConsumersWork, name: steadyCPU, quantile: 0.5, ratio: 0.41},
+	{work: smallProducersWork, name: steadyCPU, quantile: 0.5, ratio: 0.33},
 	{work: manyProducersWork, name: steadyLatency, quantile: 0.5},
 }
 
@@ -59,6 +61,26 @@ func (s *suite) manyConsumers() error {
 	return s.takeSteadyTurns(manyConsumersWork, func(b *broker) (result, error) {
 		return s.runOnNewTopic(b,
 			steadyLoad{partitions: 12, producers: 2, consumers: 20, rate: 1000, linger: 5 * time.Millisecond})
+	})
+}
+
+// smallProducers measures producers that send one record in each request, beside the bare server.
+func (s *suite) smallProducers() error {
+	load := steadyLoad{partitions: barePartitions, producers: 200, rate: 5000, linger: 5 * time.Millisecond}
+	return s.withBrokers(func(brokers []*broker) error {
+		for _, b := range brokers {
+			if err := createTopic(b, steadyTopic, load.partitions); err != nil {
+				return err
+			}
+		}
+		bare, err := s.startBare()
+		if err != nil {
+			return err
+		}
+		defer s.discard(bare)
+		return s.takeTurns(append(brokers, bare), smallProducersWork, func(b *broker, _ int) (result, error) {
+			return s.runSteadily(b, steadyTopic, load)
+		})
 	})
 }
 
@@ -124,10 +146,12 @@ func (s *suite) runSteadily(b system, topic string, load steadyLoad) (result, er
 	if err = errors.Join(err, x.err); err != nil {
 		return nil, err
 	}
-	if want := r["records"] * float64(load.consumers); want == 0 || float64(len(x.latencies)) < 0.9*want {
+	if want := r["records"] * float64(load.consumers); r["records"] == 0 || float64(len(x.latencies)) < 0.9*want {
 		return nil, fmt.Errorf("the consumers received %d of %.0f records", len(x.latencies), want)
 	}
-	r[steadyLatency] = quantile(x.latencies, .5)
+	if load.consumers > 0 {
+		r[steadyLatency] = quantile(x.latencies, .5)
+	}
 	return r, nil
 }
 
@@ -180,6 +204,7 @@ func (x *steadyRun) produce(ctx context.Context) error {
 	}
 	defer client.Close()
 	interval := time.Second * time.Duration(x.producers) / time.Duration(x.rate)
+	time.Sleep(rand.N(interval)) // independent producers do not send in step
 	tick := time.NewTicker(max(interval, time.Millisecond))
 	defer tick.Stop()
 	for next := time.Now(); ctx.Err() == nil; <-tick.C {

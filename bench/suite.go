@@ -47,6 +47,7 @@ var phases = []phase{
 	{"latency", (*suite).latencies},
 	{"manyproducers", (*suite).manyProducers},
 	{"manyconsumers", (*suite).manyConsumers},
+	{"smallproducers", (*suite).smallProducers},
 	{"flush", (*suite).flushed},
 	{"backlog", (*suite).readBacklog},
 	{"tls", (*suite).encrypted},

@@ -19,6 +19,7 @@ var safeEncoders = map[string][]string{
 	"protocol/record/build.go":        {"b"},
 	"proxy/produce.go":                {"start"},
 	// No strings other than constants and the names of existing objects:
+	"bench/bare.go":                         {"response"},
 	"bench/cheapclients.go":                 {"r", "b", "formatter"},
 	"bench/clients.go":                      {"formatter"},
 	"bench/limits.go":                       {"formatter"},
