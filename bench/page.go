@@ -24,6 +24,10 @@ lowest and highest in parentheses.
 	pageBare = `
 A [bare server](../bench/bare.go) in Go that only reads each request, appends its batch to a file and responds needs
 %s, or %s times Kafka's CPU time. Weir needs %s times the bare server's.
+
+About half of Weir's CPU time is in the system calls that read, append and respond, and a seventh in Go's scheduler. The
+rest is spread over decoding, validation, producer state and the log, none of which takes more than a twentieth. Neither
+profile-guided optimization nor fewer clock reads and key samples gained more than the noise.
 `
 	pageTail = `
 ## Where Weir is not faster

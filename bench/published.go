@@ -44,8 +44,8 @@ var sections = []section{
 	{"Kafka's perf tools", []string{"perftools"},
 		"Kafka's Java tools `kafka-producer-perf-test.sh` and `kafka-consumer-perf-test.sh` run with their default " +
 			"configs:\n700,000 records of 1,000 B to six partitions, with `--throughput -1`. Weir is restarted before " +
-			"the replay, while\nKafka's JVM stays warm. Throughput is the records per second that the tools report, in " +
-			"units of 10⁶ bytes.", []row{
+			"the replay, while\nKafka's JVM stays warm. Throughput is what the tools report, in MB of 10⁶ " +
+			"bytes; they print MiB.", []row{
 			{"Produce with the perf tool", perfProduceWork, "MB/s", "MB/s"},
 			{"CPU time to produce with the perf tool", perfProduceWork, "CPU s/GiB", "s/GiB"},
 			{"Replay with the perf tool", perfConsumeWork, "MB/s", "MB/s"},
