@@ -21,6 +21,14 @@ lowest and highest in parentheses.
 %s
 ![Weir's advantage over Kafka in each row of the table above](benchmarks.svg)
 `
+	pageBare = `
+A [bare server](../bench/bare.go) in Go that only reads each request, appends its batch to a file and responds needs
+%s, or %s times Kafka's CPU time. Weir needs %s times the bare server's.
+
+About half of Weir's CPU time is in the system calls that read, append and respond, and a seventh in Go's scheduler. The
+rest is spread over decoding, validation, producer state and the log, none of which takes more than a twentieth. Neither
+profile-guided optimization nor fewer clock reads and key samples gained more than the noise.
+`
 	pageTail = `
 ## Where Weir is not faster
 
@@ -34,6 +42,8 @@ send many batches with one sendfile, as Kafka does. It copies old batches below 
 uses four fifths of that CPU time. From a cold cache, the copies add to the time of the disk reads. Large batches are
 not copied: with 88 KB, Weir needs less CPU time than Kafka.
 [Rewriting segments](decisions/0009-cleaned-files.md) with fewer prefixes costs more than a few replays save.
+Memory mappings, vmsplice and more read-ahead were tried, and gain little for a single replay. Only repeated replays from
+a kept mapping gain much, which does not justify handling its faults and lifetime. So backlogs have no CPU target.
 
 Other consumers, and producers of 100 B records, are bound by the client's CPU time. Nodes 20 ms apart share the CPUs
 with the producers and the emulated link.
@@ -53,8 +63,8 @@ tiered storage (commit ac8ec45). On the slow disk, that commit produces 1 KiB re
 
 * Unless a table is listed below, the figures are of %s
 * Brokers and clients share the machine, so the figures say nothing about real networks or large servers. Compare the
-  ratios: absolute figures vary on a virtual machine. The client is franz-go, except for backlogs, JSON and
-  ` + "`flush.messages=1`" + `, which use a minimal client of the benchmark.
+  ratios: absolute figures vary on a virtual machine. The client is franz-go, except for Kafka's perf tools, and for
+  backlogs, JSON and ` + "`flush.messages=1`" + `, which use a minimal client of the benchmark.
 * Kafka has a 1 GiB heap and its standard JVM options, and deletes files after one second. Unless a row says otherwise,
   both brokers use their default configs and acknowledge records without fsync, but groups do not wait:
   ` + "`group.initial.rebalance.delay.ms`" + ` is 0, and so is ` + "`group.consumer.assignment.interval.ms`" + ` when members join.
@@ -65,7 +75,7 @@ tiered storage (commit ac8ec45). On the slow disk, that commit produces 1 KiB re
   memory is their resident set.
 
 ` + "`make bench`" + ` measures these figures again. ` + "`bench/run -report`" + ` prints all stored results with the project's
-targets, also for the proxy, the schema registry and failing disks.
+targets, also for the growth of costs at ten times the size.
 `
 )
 
@@ -132,6 +142,12 @@ func formatPage(all []outcome, head outcome, first []measured) (string, error) {
 			page.WriteString(s.note + "\n\n")
 		}
 		page.WriteString(formatTable(rows))
+		for _, m := range rows {
+			if bare, err := o.sample(m.row, bareName); err == nil {
+				fmt.Fprintf(&page, pageBare, bare.format(m.unit), twoDigits(bare.median/m.kafka.median),
+					twoDigits(m.weir.median/bare.median))
+			}
+		}
 		notAhead += listNotAhead(rows)
 	}
 	if notAhead == "" {

@@ -41,6 +41,16 @@ var headline = section{"the first table", []string{"start", "throughput", "laten
 }}
 
 var sections = []section{
+	{"Kafka's perf tools", []string{"perftools"},
+		"Kafka's Java tools `kafka-producer-perf-test.sh` and `kafka-consumer-perf-test.sh` run with their default " +
+			"configs:\n700,000 records of 1,000 B to six partitions, with `--throughput -1`. Weir is restarted before " +
+			"the replay, while\nKafka's JVM stays warm. Throughput is what the tools report, in MB of 10⁶ " +
+			"bytes; they print MiB.", []row{
+			{"Produce with the perf tool", perfProduceWork, "MB/s", "MB/s"},
+			{"CPU time to produce with the perf tool", perfProduceWork, "CPU s/GiB", "s/GiB"},
+			{"Replay with the perf tool", perfConsumeWork, "MB/s", "MB/s"},
+			{"CPU time to serve that replay", perfConsumeWork, "CPU s/GiB", "s/GiB"},
+		}},
 	{"Throughput and CPU time", []string{"throughput", "tls", "uploads"}, "", []row{
 		{"Produce 100 B records", "produce 100 B", "records/s", "records/s"},
 		{"CPU time to produce 100 B records", "produce 100 B", "CPU s/GiB", "s/GiB"},
@@ -60,6 +70,11 @@ var sections = []section{
 			{"End-to-end latency with 1,000 partitions, p50", manyProducersWork, steadyLatency, "ms"},
 			{"CPU time with 20 consumers", manyConsumersWork, steadyCPU, "µs/record"},
 			{"Produce with `flush.messages=1` to 200 partitions", flushWork, "records/s", "records/s"},
+		}},
+	{"Many small producers", []string{"smallproducers"},
+		"200 idempotent producers each send 25 keyed records of 300 B a second to 12 partitions, so a request has one " +
+			"record.\nThere are no consumers.", []row{
+			{"CPU time with 200 producers", smallProducersWork, steadyCPU, "µs/record"},
 		}},
 	{"Backlogs", []string{"backlog"},
 		"A backlog has 8 MiB in each of 48 partitions. The Java producer's default batch size is 16 KB. Weir is " +
@@ -169,22 +184,31 @@ func (s section) mergePhases(all []outcome) (outcome, error) {
 	return merged, nil
 }
 
-// measure looks up the runs of rows. A run that lacks a value is an error.
+// sample looks up one broker's runs of a row. A run that lacks the value is an error.
+func (o outcome) sample(r row, broker string) (sample, error) {
+	var values []float64
+	for _, run := range o.Works[r.work][broker] {
+		values = append(values, run.value(r.name))
+	}
+	if len(values) == 0 || slices.ContainsFunc(values, math.IsNaN) {
+		return sample{}, fmt.Errorf("%s has no %q for %q: run make bench", broker, r.name, r.work)
+	}
+	return newSample(values), nil
+}
+
+// measure looks up the runs of rows.
 func (o outcome) measure(rows []row) ([]measured, error) {
 	var all []measured
 	for _, r := range rows {
 		m := measured{row: r, higherIsBetter: slices.ContainsFunc(figures, func(f figure) bool {
 			return f.work == r.work && f.name == r.name && f.higherIsBetter
 		})}
-		for broker, into := range map[string]*sample{"kafka": &m.kafka, "weir": &m.weir} {
-			var values []float64
-			for _, run := range o.Works[r.work][broker] {
-				values = append(values, run.value(r.name))
-			}
-			if len(values) == 0 || slices.ContainsFunc(values, math.IsNaN) {
-				return nil, fmt.Errorf("%s has no %q for %q: run make bench", broker, r.name, r.work)
-			}
-			*into = newSample(values)
+		var err error
+		if m.kafka, err = o.sample(r, "kafka"); err != nil {
+			return nil, err
+		}
+		if m.weir, err = o.sample(r, "weir"); err != nil {
+			return nil, err
 		}
 		all = append(all, m)
 	}
