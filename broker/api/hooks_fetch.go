@@ -14,6 +14,11 @@ import (
 // mayBeDelayed reports whether onFetchPlanned can block.
 func (c *Call) mayBeDelayed() bool { return c.injection != nil }
 
+// awaitsFault reports whether a fault has claimed the request, and fires when its response is ready.
+func (c *Call) awaitsFault() bool {
+	return c.injection != nil && c.injection.fault != nil && !c.injection.fired
+}
+
 // beginFetch returns the hooks of a Fetch.
 func (s *Server) beginFetch(c *Call, q *kmsg.FetchRequest, isFollower bool) hooks {
 	h := hooks{s: s}
@@ -113,8 +118,8 @@ func (h hooks) onFetchRead(c *Call, parts []fetchPart) (code protocol.Code, hasF
 // request watches. The operation is parked.
 func (h hooks) onFetchWoken() (mustEnd bool) { return h.overlapsReset() }
 
-// mustRefetch reports whether all records that were read after a wait must be withdrawn. That also
-// applies if records have ended the wait: they may be newer than the fault.
+// mustRefetch reports whether all records must be withdrawn, because a fault was added after the
+// request began. They may be newer than the fault, also if the request has not waited.
 func (h hooks) mustRefetch() bool {
 	select {
 	case <-h.refetch:
