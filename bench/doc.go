@@ -21,6 +21,7 @@
 //
 // Start reading at suite.go, which lists the phases. large.go has those for growth. limits.go has the
 // loads for a small container, limited.go sets its limits, and cheapclients.go has their clients.
+// testtime.go measures an application's tests, with the clients in testtime/.
 // network_linux.go measures clusters whose packets links_linux.go delays. bare.go has the server that
 // shows the least cost of a Produce request. bars.go holds the bars, results.go stores results,
 // report.go compares them, and published.go selects those for page.go and chart.go.

@@ -63,8 +63,8 @@ tiered storage (commit ac8ec45). On the slow disk, that commit produces 1 KiB re
 
 * Unless a table is listed below, the figures are of %s
 * Brokers and clients share the machine, so the figures say nothing about real networks or large servers. Compare the
-  ratios: absolute figures vary on a virtual machine. The client is franz-go, except for Kafka's perf tools, and for
-  backlogs, JSON and ` + "`flush.messages=1`" + `, which use a minimal client of the benchmark.
+  ratios: absolute figures vary on a virtual machine. The client is franz-go, except for the time of a test, Kafka's perf tools,
+  and backlogs, JSON and ` + "`flush.messages=1`" + `, which use a minimal client of the benchmark.
 * Kafka has a 1 GiB heap and its standard JVM options, and deletes files after one second. Unless a row says otherwise,
   both brokers use their default configs and acknowledge records without fsync, but groups do not wait:
   ` + "`group.initial.rebalance.delay.ms`" + ` is 0, and so is ` + "`group.consumer.assignment.interval.ms`" + ` when members join.
@@ -97,7 +97,16 @@ func publishedFiles(root string) (map[string]string, error) {
 	if err != nil {
 		return nil, err
 	}
-	page, err := formatPage(all, o, first)
+	tests, err := findTestTimes(all)
+	if err != nil {
+		return nil, err
+	}
+	testRow, err := tests.row()
+	if err != nil {
+		return nil, err
+	}
+	first = append(first, testRow)
+	page, err := formatPage(all, o, first, tests)
 	if err != nil {
 		return nil, err
 	}
@@ -117,11 +126,12 @@ func publishedFiles(root string) (map[string]string, error) {
 }
 
 // formatPage returns docs/benchmarks.md, which begins with the rows first of the outcome head.
-func formatPage(all []outcome, head outcome, first []measured) (string, error) {
+func formatPage(all []outcome, head outcome, first []measured, tests testTimes) (string, error) {
 	var page strings.Builder
 	fmt.Fprintf(&page, pageHead, head.Kafka, formatTable(first))
 	notAhead := listNotAhead(first)
-	origins := head.origin() + "."
+	page.WriteString(tests.section())
+	origins := fmt.Sprintf("%s.\n  * The time of a test, also in the first table: %s.", head.origin(), tests.origin())
 	for _, s := range sections {
 		o, err := s.mergePhases(all)
 		if err != nil {

@@ -36,6 +36,9 @@ func formatReport(all []outcome, why map[string]string) []byte {
 		}
 		fmt.Fprintf(out, "* %s, %s: %s\n", f.work, f.title(), reason)
 	}
+	if tests, err := findTestTimes(all); err == nil {
+		out.WriteString(tests.section())
+	}
 	writePhases(out, all)
 	return out.Bytes()
 }

@@ -41,7 +41,9 @@ func resultFile(folder, phase string) string { return filepath.Join(folder, phas
 
 // store writes the phase to its file, without the values that no figure uses.
 func (o outcome) store(folder string) error {
-	o.Works = usedValues(o.Works)
+	if o.Phase != testTimePhase { // its misses name any of its steps
+		o.Works = usedValues(o.Works)
+	}
 	text, err := json.MarshalIndent(o, "", " ")
 	if err != nil {
 		return err

@@ -52,6 +52,7 @@ var phases = []phase{
 	{"backlog", (*suite).readBacklog},
 	{"tls", (*suite).encrypted},
 	{"start", (*suite).startEmpty},
+	{testTimePhase, (*suite).testTime},
 	{"partitions", (*suite).manyPartitions},
 	{"groups", (*suite).groups},
 	{"connections", (*suite).manyConnections},
