@@ -40,7 +40,7 @@ var timers = []timer{
 			"coordinator, and tries again after 500 ms. No config changes that."},
 	{"(wait|quick) kafka-python D init", 400, "kafka-python backs off for 100 ms before each of two requests."},
 	{"(wait|quick) sarama (. commit|C rebalance)", 500,
-		"sarama sends one request at a time on a connection, so up to three requests each wait for an idle Fetch of 100 ms."},
+		"sarama sends one request at a time on a connection, so up to three requests each wait for an idle Fetch of 50 ms."},
 }
 
 // testMiss is a step that makes Weir miss a target.

@@ -25,16 +25,17 @@ import (
 // ShareFetch end early, and consumer, share and streams groups have shorter intervals than their configs show.
 
 const (
-	minQuickInterval     = 100 * time.Millisecond
+	minQuickInterval     = 50 * time.Millisecond // sarama waits for up to three polls in a row
 	maxQuickInterval     = 240 * time.Millisecond
 	quickIntervalPerPoll = 7 * time.Millisecond
+	minQuickHeartbeat    = 100 * time.Millisecond // members without partitions send no polls
 	// longestDefaultWait is the highest default among the clients, kafka-go's. A longer wait is the
 	// application's choice, and may conflict with its timeouts, which a test should show.
 	longestDefaultWait = 10 * time.Second
 )
 
-// quickInterval returns the longest wait of an idle consumer, which is also the heartbeat interval. It
-// grows with the number of waiting polls, so that 100 of them need less than a tenth of a CPU.
+// quickInterval returns the longest wait of an idle consumer. It grows with the number of waiting polls,
+// and the heartbeat interval with it, so that 100 consumers need less than a tenth of a CPU.
 func (s *Server) quickInterval() time.Duration {
 	return min(max(time.Duration(s.quickPolls.Load())*quickIntervalPerPoll, minQuickInterval), maxQuickInterval)
 }
@@ -75,7 +76,7 @@ func (s *Server) shortenHeartbeat(groupID string, resp Response) {
 		if s.hasFault(key) || s.Config.IsSet("group."+name) || s.Image().Config(controller.GroupConfig, groupID)[name] != "" {
 			return
 		}
-		ms := s.quickInterval().Milliseconds()
+		ms := max(s.quickInterval(), minQuickHeartbeat).Milliseconds()
 		if s.Config.IsSet(minimum) {
 			ms = max(ms, s.Config.Int64(minimum))
 		}

@@ -10,7 +10,7 @@ import (
 	"weir/protocol"
 )
 
-const quickInterval = 100 * time.Millisecond
+const quickInterval = 50 * time.Millisecond
 
 var quickTiming = Set("test.timing", "quick")
 
@@ -239,7 +239,7 @@ func TestTimingOfPatterns(t *testing.T) {
 			for i := range 20 {
 				r := c.call(q).(*kmsg.ConsumerGroupHeartbeatResponse)
 				q.MemberEpoch, hasTopic = r.MemberEpoch, hasTopic || r.Assignment != nil && len(r.Assignment.Topics) > 0
-				if c.sleep(quickInterval); i == 10 { // the member's heartbeat interval
+				if c.sleep(100 * time.Millisecond); i == 10 { // the member's heartbeat interval
 					c.kafka.CreateTopic(Topic{Name: "new-1"})
 				}
 			}
