@@ -26,6 +26,10 @@ func offsetCommit(s *Server, c *Call, q *kmsg.OffsetCommitRequest) (Response, er
 		out.refuseOffsets(q.Topics, protocol.GroupAuthorizationFailed)
 		return out.offsets(q), nil
 	}
+	if q.Generation < 0 && c.Session.members.isRewound(q.Group) {
+		out.refuseOffsets(q.Topics, protocol.UnknownMemberID)
+		return out.offsets(q), nil
+	}
 	if q.MemberID != "" { // after a reconnect, the next heartbeat can be seconds away
 		s.noteConnection(c.Session, q.Group, q.MemberID)
 	}

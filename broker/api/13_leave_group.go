@@ -28,6 +28,7 @@ func leaveGroup(s *Server, c *Call, q *kmsg.LeaveGroupRequest) (Response, error)
 		return failed(protocol.InvalidGroupID), nil
 	}
 	s.onLeaveGroup(c, q)
+	c.Session.members.endRewind(q.Group)
 	return s.askGroup(q.Group, func(m *group.Machine, now int64,
 		t coordinator.Token) coordinator.Effects {
 		return m.LeaveGroup(now, t, q)

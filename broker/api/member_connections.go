@@ -3,6 +3,7 @@ package api
 import (
 	"hash/maphash"
 	"sync"
+	"sync/atomic"
 )
 
 // maxConnectionMembers limits the members that one connection remembers. Beyond it the connection
@@ -26,6 +27,8 @@ func keyOfMember(group, member string) memberKey {
 type connectionMembers struct {
 	mu   sync.Mutex
 	keys map[memberKey]struct{}
+	// rewound is the group from which a rewind has evicted one of them, until it joins again or leaves.
+	rewound atomic.Pointer[string]
 }
 
 // noteMember records that a member uses a connection. A member without an id yet is known by the
@@ -33,6 +36,34 @@ type connectionMembers struct {
 func (s *Server) noteMember(c *Call, group, member string, joins bool) {
 	s.onMember(c, group, member, joins)
 	s.noteConnection(c.Session, group, member)
+	if joins {
+		c.Session.members.endRewind(group)
+	}
+}
+
+// NoteRewind must precede the eviction of a member by the control API's rewind. An empty group accepts a
+// commit without a generation, which aiokafka and kcat send when they learn of their eviction. It would
+// undo the rewind, so the member's connections cannot send one.
+func (s *Server) NoteRewind(group, member string) {
+	for key := range s.memberSessions.Range {
+		x := &key.(*Session).members
+		x.mu.Lock()
+		if _, ok := x.keys[keyOfMember(group, member)]; ok {
+			x.rewound.Store(&group)
+		}
+		x.mu.Unlock()
+	}
+}
+
+func (x *connectionMembers) isRewound(group string) bool {
+	rewound := x.rewound.Load()
+	return rewound != nil && *rewound == group
+}
+
+func (x *connectionMembers) endRewind(group string) {
+	if x.isRewound(group) {
+		x.rewound.Store(nil)
+	}
 }
 
 // noteConnection makes a member count as connected while a connection is open.

@@ -11,6 +11,7 @@ import (
 
 	"weir/broker"
 	"weir/internal/testwait"
+	"weir/protocol"
 )
 
 // commitOnlyB gives the topics a and b a record each, and the empty group g an offset at the end of b.
@@ -24,6 +25,35 @@ func commitOnlyB(c *Controller, conn plainConn) {
 		}}
 		return conn.call(q).(*kmsg.OffsetCommitResponse).Topics[0].Partitions[0].ErrorCode == 0
 	})
+}
+
+func TestEvictedMemberCannotUndoARewind(t *testing.T) {
+	t.Parallel()
+	b := Start(t)
+	c, member, admin := Control(t, b), dialPlain(t, b), dialPlain(t, b)
+	commitOnlyB(c, admin)
+	wantCommit := func(who string, conn plainConn, want protocol.Code) {
+		t.Helper()
+		q := &kmsg.OffsetCommitRequest{Version: 5, Group: "g", Generation: -1, Topics: []kmsg.OffsetCommitRequestTopic{
+			{Topic: "b", Partitions: []kmsg.OffsetCommitRequestTopicPartition{{Offset: 1}}},
+		}}
+		if got := protocol.Code(conn.call(q).(*kmsg.OffsetCommitResponse).Topics[0].Partitions[0].ErrorCode); got != want {
+			t.Errorf("the commit of %s got %v, want %v", who, got, want)
+		}
+	}
+	rewind := func() {
+		joinAs(member, "classic", "g", "m")(member) // a heartbeat, with the id that it has got
+		c.Rewind(Rewinding{Group: "g"})
+	}
+	rewind()
+	wantCommit("the evicted member", member, protocol.UnknownMemberID)
+	wantCommit("an administrator", admin, protocol.None)
+	member.call(&kmsg.LeaveGroupRequest{Group: "g", MemberID: "m"})
+	wantCommit("a member that has left", member, protocol.None)
+	rewind()
+	joinAs(member, "classic", "g", "m")
+	c.Evict("g", "")
+	wantCommit("a member that has joined since", member, protocol.None)
 }
 
 // wantBehind repeats a wait for the group g, which must not succeed, until its error has a text.

@@ -113,9 +113,15 @@ func (c *Control) Rewind(ctx context.Context, r Rewinding) error {
 				Topic: tp.topic, TopicID: v.Topic(tp.topic).ID, Partition: tp.partition, Offset: to, LeaderEpoch: -1,
 			})
 		}
+		err = v.atCoordinator(ctx, r.Group, func(_ context.Context, s *api.Server) error {
+			for i := 0; g.Type == "classic" && i < len(g.Members); i++ {
+				s.NoteRewind(r.Group, g.Members[i].ID)
+			}
+			return nil
+		})
 		return func(m *group.Machine, now int64, t coordinator.Token) coordinator.Effects {
 			return m.Rewind(now, t, r.Group, offsets)
-		}, nil
+		}, err
 	})
 }
 
