@@ -49,9 +49,9 @@ func (d *commitDelay) hint(group string) string {
 	if d.longest < slowCommit {
 		return ""
 	}
-	return fmt.Sprintf("group %q received records, and then committed nothing for %.1f s. Unless its handler is that "+
-		"slow, it probably waits for an automatic commit: use the test package's quick client configs, or shorten the "+
-		"commit interval", group, d.longest.Seconds())
+	return fmt.Sprintf("group %q received records, and then committed nothing for %.1f s. Its handler is slow or "+
+		"fails, or it waits for an automatic commit, which the test package's quick client configs make "+
+		"sooner", group, d.longest.Seconds())
 }
 
 // wereDelivered reports whether the member of each partition has got records since the last write to it.

@@ -118,6 +118,7 @@ func (c *Control) WaitCaughtUpIn(ctx context.Context, group string, members int,
 		return nil
 	})
 	switch hint := delay.hint(group); {
+	case len(c.faults.List()) > 0: // the test may have caused the delay
 	case err == nil:
 		g.Hint = hint
 	case hint != "" && delay.longest < defaultAutoCommit: // after that, an automatic commit is no likely cause

@@ -33,7 +33,11 @@ export class Control {
       const [state = "", hint] = error.message.replace(/^timed out /, "").split("\n  hint: ");
       console.warn(`weir-testing: still waiting after ${reportAfter} ms: ${state}`);
       showHint({ hint });
-      return showHint(await this.call(operation, fields, timeout - reportAfter)) as T;
+      const rest = this.call<object>(operation, fields, timeout - reportAfter).catch((last: unknown) => {
+        // Its hint would count only a part of the delay.
+        throw last instanceof TimedOut ? Object.assign(last, { message: last.message.replace(/\n {2}hint: .*/, "") }) : last;
+      });
+      return showHint(await rest) as T;
     }
   }
 }
