@@ -25,7 +25,6 @@ var quickTimers = []struct {
 	{"BatchTimeout", false},
 	{"CommitInterval", true},
 	{"HeartbeatInterval", false},
-	{"JoinGroupBackoff", false},
 	{"MetadataTTL", false},
 	{"PartitionWatchInterval", false},
 }

@@ -14,6 +14,6 @@ export function quickLibrdkafkaConsumerConfig(groupProtocol = "classic"): { [nam
     "auto.commit.interval.ms": 100,
     "topic.metadata.refresh.interval.ms": 100,
     "metadata.max.age.ms": 900_000, // the default, which would shrink with the refresh interval
-    ...(groupProtocol.toLowerCase() !== "consumer" && { "heartbeat.interval.ms": 100 }), // KIP-848 consumers reject it
+    ...(groupProtocol.toLowerCase() === "classic" && { "heartbeat.interval.ms": 100 }), // the others reject it
   };
 }

@@ -22,6 +22,7 @@ test("only librdkafka's classic consumers get a heartbeat interval", () => {
   const { "heartbeat.interval.ms": interval, ...others } = quickLibrdkafkaConsumerConfig();
   assert.equal(interval, 100);
   assert.deepEqual(quickLibrdkafkaConsumerConfig("consumer"), others);
+  assert.deepEqual(quickLibrdkafkaConsumerConfig("share"), others);
 });
 
 test("the first hint is printed, also from a wait that continues", async (t) => {

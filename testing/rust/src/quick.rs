@@ -13,8 +13,8 @@ pub fn quick_consumer_config(group_protocol: &str) -> BTreeMap<String, String> {
         ("topic.metadata.refresh.interval.ms", "100"),
         ("metadata.max.age.ms", "900000"), // the default, which would shrink with the refresh interval
     ];
-    if !group_protocol.eq_ignore_ascii_case("consumer") {
-        config.push(("heartbeat.interval.ms", "100")); // KIP-848 consumers reject it
+    if group_protocol.eq_ignore_ascii_case("classic") {
+        config.push(("heartbeat.interval.ms", "100")); // KIP-848 and share consumers reject it
     }
     config.into_iter().map(|(name, value)| (name.into(), value.into())).collect()
 }

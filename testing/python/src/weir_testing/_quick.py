@@ -17,7 +17,7 @@ def quick_consumer_config(group_protocol: str = "classic") -> dict[str, Any]:
         "topic.metadata.refresh.interval.ms": 100,
         "metadata.max.age.ms": 900_000,  # the default, which would shrink with the refresh interval
     }
-    if group_protocol.lower() != "consumer":  # KIP-848 consumers reject it
+    if group_protocol.lower() == "classic":  # KIP-848 and share consumers reject it
         config["heartbeat.interval.ms"] = 100
     return config
 

@@ -129,7 +129,7 @@ public final class Weir implements AutoCloseable {
     config.put("auto.commit.interval.ms", "100");
     config.put("metadata.max.age.ms", "100");
     config.put("retry.backoff.ms", "10"); // a KIP-848 consumer waits for it while it joins
-    if (!groupProtocol.equalsIgnoreCase("consumer")) { // KIP-848 consumers reject it
+    if (groupProtocol.equalsIgnoreCase("classic")) { // KIP-848 and share consumers reject it
       config.put("heartbeat.interval.ms", "100");
     }
     return config;
