@@ -19,9 +19,11 @@ func TestSlowCommitHint(t *testing.T) {
 		opts           []kgo.Opt
 		paused, handle time.Duration // before the first Fetch; before the manual commit of each record
 		timeout        time.Duration
+		fault          bool
 		fails, hasHint bool
 	}{
 		"default configs":     {timeout: time.Minute, hasHint: true},
+		"a fault":             {timeout: time.Minute, fault: true},
 		"quick configs":       {opts: QuickOpts(), timeout: time.Second},
 		"late fetch":          {opts: QuickOpts(), paused: 4 * time.Second, timeout: time.Minute},
 		"steady commits":      {handle: time.Second, timeout: time.Minute},
@@ -33,6 +35,9 @@ func TestSlowCommitHint(t *testing.T) {
 				m := startInMemory(t, 3)
 				consumer := m.client(append(tt.opts, kgo.ConsumerGroup("billing"), kgo.ConsumeTopics("orders"))...)
 				m.WaitPositions("billing")
+				if tt.fault {
+					m.Inject(Fault{Keys: []string{"OffsetCommit"}, Delay: time.Second})
+				}
 				if tt.paused > 0 {
 					consumer.PauseFetchTopics("orders")
 					time.Sleep(10 * time.Second) // ends the last Fetch

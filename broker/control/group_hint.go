@@ -50,8 +50,8 @@ func (d *commitDelay) hint(group string) string {
 		return ""
 	}
 	return fmt.Sprintf("group %q received records, and then committed nothing for %.1f s. Its handler is slow or "+
-		"fails, or it waits for an automatic commit, which the test package's quick client configs make "+
-		"sooner", group, d.longest.Seconds())
+		"fails, or it waits for an automatic commit. The test package's quick client configs shorten "+
+		"that wait", group, d.longest.Seconds())
 }
 
 // wereDelivered reports whether the member of each partition has got records since the last write to it.
