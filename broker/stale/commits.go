@@ -125,7 +125,7 @@ func (t *Tracker) Commit(c *Conn, x Commit) Evidence {
 
 func (t *Tracker) judge(c *Conn, x Commit, last *lastCommit) Evidence {
 	h, m := t.logs[x.Partition], memberOf(x.Group, x.Member)
-	if x.Epoch < t.epoch && (t.survivors[m] || x.Member != "" && t.isOld(c)) {
+	if x.Epoch < t.epoch && (t.survivors[m] || x.Member != "" && t.isOld(c) || c.returned == groupOf(x.Group)) {
 		// A member commits all of its partitions before it rejoins, and retries for minutes if one is missing.
 		if x.IsMissing && last.existed < t.Generation() {
 			return NoPartition
