@@ -36,7 +36,7 @@ func TestSlowCommitHint(t *testing.T) {
 				consumer := m.client(append(tt.opts, kgo.ConsumerGroup("billing"), kgo.ConsumeTopics("orders"))...)
 				m.WaitPositions("billing")
 				if tt.fault {
-					m.Inject(Fault{Keys: []string{"OffsetCommit"}, Delay: time.Second})
+					m.Inject(Fault{Keys: []string{"OffsetCommit"}, Count: true})
 				}
 				if tt.paused > 0 {
 					consumer.PauseFetchTopics("orders")
