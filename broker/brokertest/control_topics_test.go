@@ -42,7 +42,10 @@ func TestEvictedMemberCannotUndoARewind(t *testing.T) {
 		}
 	}
 	rewind := func() {
-		joinAs(member, "classic", "g", "m")(member) // a heartbeat, with the id that it has got
+		heartbeat := joinAs(member, "classic", "g", "m")
+		if code := heartbeat(member); code != protocol.None { // with the id that the member has got
+			t.Fatalf("heartbeat: %v", code)
+		}
 		c.Rewind(Rewinding{Group: "g"})
 	}
 	rewind()
