@@ -1,6 +1,7 @@
 package reset
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"regexp"
@@ -60,6 +61,8 @@ var exceptions = []exception{
 		"when a commit fails, and then rejoins instead of retrying (isRebalancing in errors.js)"},
 	{`kafkajs`, `(\w+) repeats records after .*fault fetch-error`, "$1", "it rejoins after each failed Fetch, while its fetchers " +
 		"for other brokers continue in the old generation and cannot commit (recoverFromFetch in consumer/consumerGroup.js)"},
+	{`kafkajs`, `(\w+) has joined twice`, "$1", "its fetchers for several brokers join concurrently without a member id, " +
+		"and the two members then wait for each other on one connection (joinAndSync in consumer/consumerGroup.js)"},
 	{`aiokafka`, `has just deleted (orders|invoices)`, "$1", "it repeats a failed commit without a leader epoch, so its " +
 		"first retry looks like a new commit (commit_offsets in consumer/group_coordinator.py)"},
 	{`kcat`, `(restart|crash|stop) 1 of 1`, "orders invoices", "it exits when all brokers are down (error_cb in kcat.c)"},
@@ -102,11 +105,19 @@ func (s *suite) symptoms(err error) (symptoms []string) {
 			add("has exited", typeError.FindString(stopped.Error()))
 		case strings.HasPrefix(text, "consumer of "+topic) && errors.Is(err, errRepeats):
 			add("repeats records")
+		case strings.HasPrefix(text, "consumer of "+topic) && s.countMembers(topic) > 1:
+			add("has joined twice")
 		case strings.HasPrefix(text, "consumer of "+topic):
 			add("has failed")
 		}
 	}
 	return symptoms
+}
+
+// countMembers returns 0 for a group that cannot be described.
+func (s *suite) countMembers(group string) int {
+	body, _ := s.broker.try("/groups/describe", fmt.Sprintf(`{"group":%q}`, group)) // an error lists no members
+	return bytes.Count(body, []byte(`"instance_id"`))
 }
 
 // excepted returns the exception of each client that must be restarted after these steps.
