@@ -107,7 +107,7 @@ func (t *Tracker) MustRejoin(group, id string, partitions func(topic string) int
 		mustRejoin = true
 	}
 	a.isRejoining = a.isRejoining || mustRejoin
-	return mustRejoin
+	return a.isRejoining // until it has, because a response can be lost
 }
 
 // WillRebalance reports whether MustRejoin is about to make a group rebalance, or has just done so.

@@ -61,3 +61,21 @@ func TestRejoinAfterAnInterruptedRebalance(t *testing.T) {
 		tracker.Assigned(c, "g", "m", two)
 	}
 }
+
+// The leader has not received the response, and a second reset has restored its number of partitions.
+func TestRejoinIsRepeatedUntilItHappens(t *testing.T) {
+	var tracker Tracker
+	c, two := &Conn{}, map[string]int32{"t": 2}
+	for _, partitions := range []int32{4, 2} {
+		tracker.Begin()
+		tracker.End(&Reset{Members: []Member{{"g", "m"}}, Assignments: []Assignment{{"g", "m", []string{"t"}, two}}})
+		if !tracker.MustRejoin("g", "m", func(string) int32 { return partitions }) {
+			t.Errorf("with %d partitions, the leader need not rejoin", partitions)
+		}
+	}
+	tracker.Leads(c, "g", "m", []string{"t"})
+	tracker.Assigned(c, "g", "m", two)
+	if tracker.WillRebalance("g", func(string) int32 { return 2 }) {
+		t.Error("the group still has to rebalance")
+	}
+}
