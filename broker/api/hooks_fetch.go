@@ -73,7 +73,7 @@ func (h hooks) failStaleOffsets(o *fetchOp) {
 		isFenced := w.LeaderEpoch >= 0 && w.LeaderEpoch != topic.Partitions[w.Index].LeaderEpoch
 		if !isFenced && h.s.Stale.Fetch(h.tracked, stale.Partition{Topic: p.name, Index: w.Index}, w.Offset, o.received) {
 			p.code = protocol.OffsetOutOfRange
-		} else if h.tracked.MustRefresh() {
+		} else if !isFenced && h.tracked.MustRefresh() { // the tracker must see a fenced position
 			p.code = protocol.NotLeaderOrFollower
 		}
 	}

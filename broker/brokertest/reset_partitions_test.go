@@ -72,6 +72,9 @@ func TestResetChangesTheNumberOfPartitions(t *testing.T) {
 			want("commit of a removed partition", leader.commit(3), protocol.None)
 			want("fetch before the assignment", reader.fetch(0), protocol.None)
 			leader.assign(0, 1)
+			fenced := *reader
+			fenced.epoch--
+			want("fetch with an old leader epoch", fenced.fetch(0), protocol.FencedLeaderEpoch)
 			want("fetch after an assignment from old metadata", reader.fetch(0), protocol.NotLeaderOrFollower)
 			want("next fetch", reader.fetch(0), protocol.None)
 		}
