@@ -37,12 +37,12 @@ func (m *Machine) DropMembers(
 			if connected != nil && connected(id, member) {
 				return false
 			}
-			if connected != nil && now < g.reconnectBy {
-				s.setTimer(timer(sessionTimer, id, member), g.reconnectBy)
-				return false
-			}
 			if connected != nil && wasCut != nil && wasCut(id, member) {
 				s.setTimer(timer(sessionTimer, id, member), now+ReconnectMs)
+				return false
+			}
+			if connected != nil && now < g.reconnectBy {
+				s.setTimer(timer(sessionTimer, id, member), g.reconnectBy)
 				return false
 			}
 			if m.dropped == nil || len(m.dropped) >= maxDropped {

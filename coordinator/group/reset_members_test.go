@@ -19,6 +19,10 @@ func TestDropMembersAfterAnElection(t *testing.T) {
 	if m.groups["g"].classic.empty() || !slices.Contains(timers, want) {
 		t.Errorf("got the timers %v, want a member whose session ends at %d", timers, want.At)
 	}
+	cut := coordinator.Timer{Key: want.Key, At: 9000 + ReconnectMs}
+	if timers := m.DropMembers(9000, 1, none, func(string, string) bool { return true }).Timers; !slices.Contains(timers, cut) {
+		t.Errorf("got the timers %v, want the whole time for a member that a fault has disconnected", timers)
+	}
 	if m.DropMembers(want.At, 2, none, nil); !m.groups["g"].classic.empty() {
 		t.Error("the member stays after it has had the time to reconnect")
 	}
