@@ -105,7 +105,7 @@ func (t *appTest) catchUp() {
 			deadline, _ := t.ctx.Deadline()
 			return weir.Call("groups/wait", time.Until(deadline), map[string]string{"group": t.topic, "until": "caught_up"}, nil)
 		}
-		for ; ; time.Sleep(10 * time.Millisecond) {
+		for ; ; time.Sleep(10 * time.Millisecond) { // the peers cannot signal a commit; t.ctx ends the loop
 			offsets, err := kadm.NewClient(client).FetchOffsets(t.ctx, t.topic)
 			if committed, _ := offsets.Lookup(t.topic, 0); err != nil || committed.At == 1 {
 				return err
@@ -148,7 +148,7 @@ func (t *appTest) stop(clients ...string) {
 
 // sleep waits without counting the time.
 func (t *appTest) sleep(d time.Duration) {
-	time.Sleep(d)
+	time.Sleep(d) // a pause that the case prescribes
 	t.last = time.Now()
 }
 

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"weir/internal/testwait"
 )
 
 func TestSlowCommitHint(t *testing.T) {
@@ -40,14 +42,14 @@ func TestSlowCommitHint(t *testing.T) {
 				}
 				if tt.paused > 0 {
 					consumer.PauseFetchTopics("orders")
-					time.Sleep(10 * time.Second) // ends the last Fetch
+					time.Sleep(10 * time.Second) // virtual; ends the last Fetch
 					time.AfterFunc(tt.paused, func() { consumer.ResumeFetchTopics("orders") })
 				}
 				m.Produce("orders", make([]NewRecord, 4)...)
 				go func() {
 					for ctx := t.Context(); ctx.Err() == nil; {
 						if records := consumer.PollRecords(ctx, 1).Records(); tt.handle > 0 && len(records) > 0 {
-							time.Sleep(tt.handle)
+							time.Sleep(tt.handle)                       // virtual; the handler's work
 							_ = consumer.CommitRecords(ctx, records...) // a failure fails the wait
 						}
 					}
@@ -76,7 +78,7 @@ func TestSlowCommitHint(t *testing.T) {
 func TestHintIsPrintedOnce(t *testing.T) {
 	b := Start(t)
 	c := Control(t, b)
-	c.Produce("orders", NewRecord{})
+	c.CreateTopic(Topic{Name: "orders"})
 	consumer, err := kgo.NewClient(kgo.SeedBrokers(b.Addr()), kgo.ConsumerGroup("billing"), kgo.ConsumeTopics("orders"),
 		kgo.GreedyAutoCommit(), kgo.AutoCommitInterval(3*time.Second))
 	if err != nil {
@@ -92,11 +94,14 @@ func TestHintIsPrintedOnce(t *testing.T) {
 	os.Stderr = out
 	hasShownHint.Store(false)
 
-	consumer.PollFetches(t.Context())
-	hint := c.WaitCaughtUp("billing").Hint
-	if hint == "" {
-		t.Skip("the machine is so busy that the wait has missed most of the commit interval")
-	}
+	var hint string
+	// On a busy machine, one wait can miss most of the commit interval.
+	testwait.Condition(t, "a wait has a hint", func() bool {
+		c.Produce("orders", NewRecord{})
+		consumer.PollFetches(t.Context())
+		hint = c.WaitCaughtUp("billing").Hint
+		return hint != ""
+	})
 	c.showHint("a second hint")
 	if got, err := os.ReadFile(out.Name()); string(got) != "brokertest: TestHintIsPrintedOnce: "+hint+"\n" {
 		t.Errorf("got %q, %v", got, err)

@@ -130,6 +130,20 @@ func heartbeatOf(kind, group, member string, epoch int32) kmsg.Request {
 	return q
 }
 
+// sendHeartbeat sends a request of heartbeatOf.
+func (c plainConn) sendHeartbeat(q kmsg.Request) (code int16, epoch, intervalMs int32) {
+	switch r := c.call(q).(type) {
+	case *kmsg.ConsumerGroupHeartbeatResponse:
+		return r.ErrorCode, r.MemberEpoch, r.HeartbeatIntervalMillis
+	case *kmsg.ShareGroupHeartbeatResponse:
+		return r.ErrorCode, r.MemberEpoch, r.HeartbeatIntervalMillis
+	case *kmsg.StreamsGroupHeartbeatResponse:
+		return r.ErrorCode, r.MemberEpoch, r.HeartbeatIntervalMillis
+	}
+	c.t.Fatalf("%T is no heartbeat of a consumer, share or streams group", q)
+	return 0, 0, 0
+}
+
 // joinAs joins a group of a type, as a static member if the type has those.
 func joinAs(c plainConn, kind, group, member string) heartbeater {
 	c.t.Helper()
@@ -149,14 +163,7 @@ func joinAs(c plainConn, kind, group, member string) heartbeater {
 				id = r.MemberID
 			}
 		default:
-			switch r := c.call(heartbeatOf(kind, group, id, epoch)).(type) {
-			case *kmsg.ConsumerGroupHeartbeatResponse:
-				code, next = r.ErrorCode, r.MemberEpoch
-			case *kmsg.ShareGroupHeartbeatResponse:
-				code, next = r.ErrorCode, r.MemberEpoch
-			case *kmsg.StreamsGroupHeartbeatResponse:
-				code, next = r.ErrorCode, r.MemberEpoch
-			}
+			code, next, _ = c.sendHeartbeat(heartbeatOf(kind, group, id, epoch))
 		}
 		if code == 0 {
 			epoch = next

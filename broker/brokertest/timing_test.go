@@ -36,7 +36,7 @@ func runTimed(t *testing.T, name string, opts []Option, test func(*testing.T, ti
 				}
 				return plainConn{t, conn}
 			}
-			c := timed{dial(), Control(t, b), dial, func(d time.Duration) { time.Sleep(d) }}
+			c := timed{dial(), Control(t, b), dial, func(d time.Duration) { time.Sleep(d) }} // virtual
 			c.kafka.CreateTopic(Topic{Name: "a", Partitions: 2})
 			test(t, c)
 		})
@@ -146,15 +146,7 @@ func (c timed) join(kind, member string) (interval, epoch int32) {
 	c.t.Helper()
 	for range 100 {
 		c.call(&kmsg.FindCoordinatorRequest{CoordinatorKey: "g"})
-		switch r := c.call(heartbeatOf(kind, "g", member, 0)).(type) {
-		case *kmsg.ConsumerGroupHeartbeatResponse:
-			interval, epoch = r.HeartbeatIntervalMillis, r.MemberEpoch
-		case *kmsg.ShareGroupHeartbeatResponse:
-			interval, epoch = r.HeartbeatIntervalMillis, r.MemberEpoch
-		case *kmsg.StreamsGroupHeartbeatResponse:
-			interval, epoch = r.HeartbeatIntervalMillis, r.MemberEpoch
-		}
-		if interval > 0 {
+		if code, epoch, interval := c.sendHeartbeat(heartbeatOf(kind, "g", member, 0)); code == 0 {
 			return interval, epoch
 		}
 		c.sleep(time.Second) // the coordinator loads
