@@ -14,6 +14,20 @@ import (
 	"weir/internal/testwait"
 )
 
+func TestQuickOpts(t *testing.T) {
+	client, err := kgo.NewClient(append(QuickOpts(), kgo.SeedBrokers(Start(t).Addr()), kgo.ConsumerGroup("billing"))...)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer client.Close()
+	for i, opt := range []any{kgo.AutoCommitInterval, kgo.HeartbeatInterval, kgo.MetadataMinAge} {
+		if got := client.OptValue(opt); got != 100*time.Millisecond {
+			t.Errorf("option %d is %v, want 100ms", i, got)
+		}
+	}
+}
+
+// No case uses QuickOpts: without the tag synctests, an automatic commit during the join stops virtual time.
 func TestSlowCommitHint(t *testing.T) {
 	t.Parallel()
 	const hint = `group "billing" received records, and then committed nothing for`
@@ -26,8 +40,8 @@ func TestSlowCommitHint(t *testing.T) {
 	}{
 		"default configs":     {timeout: time.Minute, hasHint: true},
 		"a fault":             {timeout: time.Minute, fault: true},
-		"quick configs":       {opts: QuickOpts(), timeout: time.Second},
-		"late fetch":          {opts: QuickOpts(), paused: 4 * time.Second, timeout: time.Minute},
+		"quick commits":       {handle: 25 * time.Millisecond, timeout: time.Second},
+		"late fetch":          {handle: 25 * time.Millisecond, paused: 4 * time.Second, timeout: time.Minute},
 		"steady commits":      {handle: time.Second, timeout: time.Minute},
 		"timeout":             {timeout: 3 * time.Second, fails: true, hasHint: true},
 		"timeout of a minute": {opts: []kgo.Opt{kgo.DisableAutoCommit()}, timeout: time.Minute, fails: true},
