@@ -18,7 +18,8 @@ import (
 //  3. Its connection has asked for the coordinator of the member's group. Or it has asked for no
 //     coordinator, and the member has exactly the topics that existed.
 //  4. The member has had it since an earlier join. Or it is not superseded, and unless its connection has
-//     asked for the coordinator, the member has not joined with the same topics before.
+//     asked for the coordinator, the member has not joined with the same topics before. Another member id on
+//     the same connection counts as the same member.
 //
 // If members of two groups meet these conditions, it belongs to both, so that no wait succeeds by mistake.
 type lookup struct {

@@ -59,6 +59,13 @@ func TestUnnoticedTopics(t *testing.T) {
 			s.NoteLookup(&Connection{}, Lookup{Client: app, Topics: both}, func(topic string) bool { return topic == "orders" }, began)
 			join(s, began)
 		}, began, false},
+		"a producer asks before it rejoins with a new id": {[]string{"orders"}, nil, func(s *Subscriptions, c *Connection) {
+			r := MemberRequest{Group: "billing", Member: "m", Topics: []string{"orders"}, Joins: true, Client: app, At: began}
+			s.NoteMember(c, r)
+			s.NoteLookup(&Connection{}, Lookup{Client: app, Topics: both}, func(topic string) bool { return topic == "orders" }, began)
+			r.Member = "n"
+			s.NoteMember(c, r)
+		}, began, false},
 		"the previous test's consumer": {both, func(s *Subscriptions, c *Connection) {
 			c.IsClosed.Store(true)
 			s.Reset()

@@ -81,8 +81,10 @@ func (s *Subscriptions) NoteMember(c *Connection, r MemberRequest) {
 	defer s.mu.Unlock()
 	m := s.groups[r.Group][subscriberID{member: r.Member}]
 	if m == nil && r.Joins {
-		s.replace(r.Group, c)
-		m = s.add(r.Group, subscriberID{member: strings.Clone(r.Member)})
+		former := s.replace(r.Group, c)
+		if m = s.add(r.Group, subscriberID{member: strings.Clone(r.Member)}); m != nil && former != nil {
+			*m = *former
+		}
 	}
 	if m == nil {
 		return
@@ -108,18 +110,19 @@ func (s *Subscriptions) NoteMember(c *Connection, r MemberRequest) {
 }
 
 // replace retires the consumers that a new member id replaces: the one that joined on the same
-// connection, or else those that are gone.
-func (s *Subscriptions) replace(group string, c *Connection) {
+// connection, which it returns, or else those that are gone.
+func (s *Subscriptions) replace(group string, c *Connection) *subscriber {
 	for id, m := range s.groups[group] {
 		if m.joinedOn == c {
 			delete(s.groups[group], id)
 			s.size--
-			return
+			return m
 		}
 	}
 	for _, m := range s.groups[group] {
 		m.isRecent = m.isRecent && m.isExpected()
 	}
+	return nil
 }
 
 // NoteOffsetFetch records the topics for which a connection has fetched a group's offsets. A consumer
