@@ -38,7 +38,7 @@ func (s *Server) HandleWithFaults(ctx context.Context, e *Entry, c *Call) (Respo
 		c.injection = x // only the handler knows the partitions of the session, and advances its epoch
 	default:
 		if err := x.begin(nil); err != nil {
-			return nil, err
+			return x.drop(err)
 		}
 		if x.code() != protocol.None {
 			return x.end(x.fail(e))
@@ -108,6 +108,19 @@ func (x *injection) fire() error {
 	}
 	x.call.Received = x.s.Now() // the delay does not count towards the request's own timeout
 	return nil
+}
+
+// drop ends a request that is not handled. An OffsetCommit that a reset has ended succeeds without being stored, like
+// any stale commit. After a closed connection, its client would repeat it, and it would look like the next test's.
+func (x *injection) drop(reason error) (Response, error) {
+	if x.call.Header.Key != int16(kmsg.OffsetCommit) || !errors.Is(reason, ErrInjected) || !x.fault.IsEndedByReset() {
+		return nil, reason
+	}
+	body, err := copyRequest(x.call.Body) // the response must not alias the frame
+	if err != nil {
+		return nil, err
+	}
+	return refusal.Of(body, protocol.None, ""), nil
 }
 
 // end fires a fault that comes after the work, when the response is ready.

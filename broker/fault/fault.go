@@ -98,6 +98,9 @@ func (f *Fault) Fire(ctx context.Context) (disconnect bool) {
 	}
 }
 
+// IsEndedByReset reports whether a reset has removed the fault.
+func (f *Fault) IsEndedByReset() bool { return f.IsRemoved() && f.isReset }
+
 // MayPreventLeaving reports whether the fault can keep a consumer that closes from leaving its group: it
 // stays until it is removed, and does not only hit fetches and commits.
 func (f *Fault) MayPreventLeaving() bool {

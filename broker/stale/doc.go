@@ -29,7 +29,8 @@
 //  3. Such a member commits a partition that does not exist, or retries a commit that failed for that reason.
 //  4. It repeats a stale commit at another broker, as clients do after NOT_COORDINATOR.
 //
-// Any other sender may be an administrator, who can commit anything.
+// Any other sender may be an administrator, who can commit anything. A commit that overlaps a reset, or that a
+// fault delays until one, is always stale.
 //
 // # Disconnected consumers (clients.go, sessions.go)
 //
