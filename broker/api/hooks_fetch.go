@@ -62,6 +62,7 @@ func (h hooks) onFetchPlanned(c *Call, o *fetchOp) error {
 // fails one partition for a client that must refresh its metadata.
 func (h hooks) failStaleOffsets(o *fetchOp) {
 	var topic *controller.Topic
+	hasFailed := false
 	for i := range o.parts {
 		p, w := &o.parts[i], &o.fetch.Parts[i]
 		if p.code != protocol.None {
@@ -73,8 +74,8 @@ func (h hooks) failStaleOffsets(o *fetchOp) {
 		isFenced := w.LeaderEpoch >= 0 && w.LeaderEpoch != topic.Partitions[w.Index].LeaderEpoch
 		if !isFenced && h.s.Stale.Fetch(h.tracked, stale.Partition{Topic: p.name, Index: w.Index}, w.Offset, o.received) {
 			p.code = protocol.OffsetOutOfRange
-		} else if !isFenced && h.tracked.MustRefresh() { // the tracker must see a fenced position
-			p.code = protocol.NotLeaderOrFollower
+		} else if !isFenced && !hasFailed && h.tracked.MustRefresh() { // the tracker must see a fenced position
+			p.code, hasFailed = protocol.NotLeaderOrFollower, true
 		}
 	}
 }

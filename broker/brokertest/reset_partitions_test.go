@@ -76,6 +76,7 @@ func TestResetChangesTheNumberOfPartitions(t *testing.T) {
 			fenced.epoch--
 			want("fetch with an old leader epoch", fenced.fetch(0), protocol.FencedLeaderEpoch)
 			want("fetch after an assignment from old metadata", reader.fetch(0), protocol.NotLeaderOrFollower)
+			want("fetch after a discarded response", reader.fetch(0), protocol.NotLeaderOrFollower)
 			want("next fetch", reader.fetch(0), protocol.None)
 		}
 		want("heartbeat after the assignor has insisted", leader.heartbeat(), protocol.None)

@@ -16,6 +16,7 @@ type assignment struct {
 	rejoins     map[string]rejoins // by topic
 	told        map[string]told    // by topic, since the leader has joined
 	isRejoining bool
+	hasAssigned bool // since the leader has joined
 }
 
 // told is the lowest number of partitions that a member's client id has got in a Metadata response.
@@ -27,6 +28,10 @@ type told struct {
 // maxRejoins limits the rebalances for one number of partitions, because an assignor may omit some on purpose,
 // and franz-go never forgets a partition.
 const maxRejoins = 2
+
+// refreshErrors is the number of failed requests on a connection that make its client refresh the metadata. aiokafka
+// discards the response to a Fetch that it has sent before it got its assignment.
+const refreshErrors = 2
 
 type rejoins struct{ partitions, times int32 }
 
@@ -40,27 +45,29 @@ func (t *Tracker) Leads(c *Conn, group, id string, topics []string) {
 		putWithin(t.limit(), &t.assignments, groupOf(group), a)
 	}
 	a.leader, a.conn, a.topics, a.partitions, a.told = memberOf(group, id), c, topics, nil, nil
+	a.hasAssigned = false
 	if t.wasMember(c.client) { // a removed member joins with a new id
 		a.isOld = true
 	}
 }
 
 // Assigned records the leader's assignment: for each topic, one more than its highest partition. If the leader
-// has had to rejoin and is still wrong, it assigns from cached metadata, so its client's next Fetch must fail.
+// has had to rejoin and is still wrong, it assigns from cached metadata, so its client's next Fetches must fail.
+// KafkaJS can send several assignments for one generation, of which the coordinator uses the first.
 func (t *Tracker) Assigned(c *Conn, group, id string, partitions map[string]int32) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	a := t.assignments[groupOf(group)]
-	if a == nil || a.leader != memberOf(group, id) {
+	if a == nil || a.leader != memberOf(group, id) || a.hasAssigned {
 		return
 	}
 	maps.DeleteFunc(a.rejoins, func(topic string, r rejoins) bool { return partitions[topic] == r.partitions })
 	if a.isRejoining && len(a.rejoins) > 0 {
 		for other := range t.openConns(c.client) {
-			other.mustRefresh.Store(true)
+			other.mustRefresh.Store(refreshErrors)
 		}
 	}
-	a.partitions, a.isRejoining = partitions, false
+	a.partitions, a.isRejoining, a.hasAssigned = partitions, false, true
 }
 
 // Told records a Metadata response on a connection, which may be any comparable value. partitions returns 0 for a
@@ -141,8 +148,9 @@ func (a *assignment) outdated(partitions func(topic string) int32) iter.Seq2[str
 	}
 }
 
-// MustRefresh reports once that a Fetch or ListOffsets must fail, so that its client refreshes the metadata.
-func (c *Conn) MustRefresh() bool { return c.mustRefresh.Load() && c.mustRefresh.Swap(false) }
+// MustRefresh reports whether a Fetch or ListOffsets must fail, so that its client refreshes the metadata.
+// A request may get true only once.
+func (c *Conn) MustRefresh() bool { return c.mustRefresh.Load() > 0 && c.mustRefresh.Add(-1) >= 0 }
 
 // Assignment is the assignment of a stable classic group at a reset.
 type Assignment struct {

@@ -46,6 +46,21 @@ func TestRejoinsAreLimitedForOneNumberOfPartitions(t *testing.T) {
 	}
 }
 
+// KafkaJS rejoins once for each fetcher that has failed, and can refresh its metadata between the assignments.
+func TestOnlyTheFirstAssignmentOfAGenerationCounts(t *testing.T) {
+	var tracker Tracker
+	c := &Conn{}
+	tracker.Leads(c, "g", "m", []string{"t"})
+	tracker.Begin()
+	tracker.End(&Reset{Members: []Member{{"g", "m"}}})
+	tracker.Leads(c, "g", "m", []string{"t"})
+	tracker.Assigned(c, "g", "m", map[string]int32{"t": 1})
+	tracker.Assigned(c, "g", "m", map[string]int32{"t": 2})
+	if !tracker.MustRejoin("g", "m", func(string) int32 { return 2 }) {
+		t.Error("the group keeps an assignment without the second partition")
+	}
+}
+
 // The coordinator has stopped between the leader's join and its assignment, and has loaded the previous generation.
 func TestRejoinAfterAnInterruptedRebalance(t *testing.T) {
 	var tracker Tracker

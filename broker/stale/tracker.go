@@ -128,7 +128,7 @@ type Conn struct {
 	// count as its positions.
 	IsUntracked bool
 	hasStale    atomic.Int32 // positions
-	mustRefresh atomic.Bool
+	mustRefresh atomic.Int32 // requests
 
 	// Tracker.mu guards the rest.
 	client                       string
@@ -146,7 +146,7 @@ type Conn struct {
 func (c *Conn) isOpen() bool { return !c.isClosed && (c.peer == nil || !c.peer.HasClosed()) }
 
 // HasStale reports whether any partition of the connection may be at a stale position, or have stale metadata.
-func (c *Conn) HasStale() bool { return c != nil && (c.hasStale.Load() > 0 || c.mustRefresh.Load()) }
+func (c *Conn) HasStale() bool { return c != nil && (c.hasStale.Load() > 0 || c.mustRefresh.Load() > 0) }
 
 // Enable starts the tracking, for a broker that expects resets.
 func (t *Tracker) Enable() { t.isEnabled.Store(true) }
