@@ -125,6 +125,9 @@ type memLog struct {
 	cleaned  []wal.Cleaning
 	mapKeys  int64 // how many offsets a round compacts; 0 means all
 	onClean  func(o wal.Cleaning) error
+
+	afterSync func()       // called once, before the next Sync returns
+	sealsIn   atomic.Int32 // the log syncs itself after so many calls of Synced
 }
 
 func (l *memLog) SetPolicy(p wal.Policy) {}
@@ -154,10 +157,17 @@ func locked[T any](l *memLog, f func() T) T {
 	return f()
 }
 
-func (l *memLog) Start() int64  { return locked(l, l.l.Start) }
-func (l *memLog) End() int64    { return locked(l, l.l.End) }
-func (l *memLog) Synced() int64 { return locked(l, l.l.Synced) }
-func (l *memLog) Size() int64   { return locked(l, l.l.Size) }
+func (l *memLog) Start() int64 { return locked(l, l.l.Start) }
+func (l *memLog) End() int64   { return locked(l, l.l.End) }
+func (l *memLog) Size() int64  { return locked(l, l.l.Size) }
+
+func (l *memLog) Synced() int64 {
+	synced := locked(l, l.l.Synced)
+	if l.sealsIn.Add(-1) == 0 {
+		_ = l.change(l.l.Sync) // it cannot fail
+	}
+	return synced
+}
 
 func (l *memLog) change(f func() error) error {
 	l.mu.Lock()
@@ -187,6 +197,10 @@ func (l *memLog) Sync(upTo int64) error {
 		if err := <-g; err != nil {
 			return err
 		}
+	}
+	if f := l.afterSync; f != nil {
+		l.afterSync = nil
+		defer f()
 	}
 	return l.change(l.l.Sync)
 }

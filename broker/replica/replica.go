@@ -331,9 +331,12 @@ func (r *replica) saveSnapshot(p *partition.Partition) {
 // startSync makes sure that the log is synced at least up to the offset upTo. A single goroutine
 // syncs for all waiting requests; batches that are appended during a sync are covered by the next
 // one. The caller holds r.mu.
+//
+// The log also syncs by itself, without r.mu. So each request ends with Partition.Synced, even if
+// nothing is left to sync.
 func (r *replica) startSync(upTo int64) {
 	r.syncUpTo = max(r.syncUpTo, upTo)
-	if r.syncing || r.log == nil || min(r.syncUpTo, r.log.End()) <= r.log.Synced() || r.m.closed.Load() {
+	if r.syncing || r.log == nil || upTo == 0 || r.m.closed.Load() {
 		return
 	}
 	r.syncing = true
@@ -364,10 +367,11 @@ func (r *replica) syncLog(p *partition.Partition, log Log, upTo int64) {
 			}
 			return
 		}
+		synced := log.Synced() // at most what p sees
 		p.Synced(m.nowMs(), e)
 		// The log may have been truncated below the requested offset.
 		upTo = min(r.syncUpTo, log.End())
-		more := upTo > log.Synced()
+		more := upTo > synced
 		r.syncing = more
 		r.unlockAndFinish(e)
 		putEffects(e)

@@ -51,6 +51,28 @@ func TestFlushMessages(t *testing.T) {
 	})
 }
 
+// A log also syncs in the background, when it seals a segment. That can happen between any two readings of its state.
+func TestFlushMessagesWhileTheLogSyncsItself(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := newBed(t, 1)
+		id := partition.ID{Topic: b.topic("t", one, 0)}
+		b.set("t", "flush.messages", "1")
+		b.append(id, 1, batch(1, 1))
+		synctest.Wait()
+		l := b.m.replicas.get(id).log.(*memLog)
+		for calls := range int32(30) {
+			l.sealsIn.Store(1 + calls)
+			l.afterSync = func() { b.append(id, 1, batch(1, 1)) }
+			b.append(id, 1, batch(1, 1))
+			synctest.Wait()
+			if got := b.read(id, 0).HighWatermark; got != l.End() {
+				t.Errorf("after a sync at reading %d, the high watermark is %d, want %d", 1+calls, got, l.End())
+			}
+		}
+		b.close()
+	})
+}
+
 func TestFlushMs(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := newBed(t, 1)
