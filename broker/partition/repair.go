@@ -179,17 +179,35 @@ func (r *Repair) isCleanBelow(byAll int64) bool { return byAll <= max(r.byAll, r
 func (p *Partition) EndRepairs() { p.withheld, p.producers.awaitsRepair = 0, false }
 
 // CheckRepair reports whether the fills are still acceptable. If the state was derived without some
-// of their offsets, forgetFrom is not negative: the caller must then durably remove the snapshots
+// of their batches, forgetFrom is not negative: the caller must then durably remove the snapshots
 // above it and the aborted transactions from it on, before it changes the log.
 func (p *Partition) CheckRepair(r *Repair) (forgetFrom int64, ok bool) {
-	forgetFrom = -1
+	forgetFrom = r.firstReplaced()
 	holes := p.producers.holes
 	for _, f := range r.Fills {
-		if slices.ContainsFunc(holes, func(h hole) bool { return h.From < f.To && f.From < h.To }) {
+		fillsHole := slices.ContainsFunc(holes, func(h hole) bool { return h.From < f.To && f.From < h.To })
+		if fillsHole && (forgetFrom < 0 || holes[0].From < forgetFrom) {
 			forgetFrom = holes[0].From
 		}
 	}
 	return forgetFrom, p.failure == protocol.None && r.isCleanBelow(p.compactedByAll) && slices.Equal(holes, r.holes)
+}
+
+// firstReplaced returns the offset from which the fills may differ from the lost batches, or -1. In a
+// compacted log, rule 2 accepts committed batches of a later leader epoch than the log had there. The lost
+// ones may have been a former leader's uncommitted end, which a snapshot still includes.
+func (r *Repair) firstReplaced() int64 {
+	for _, f := range r.Fills {
+		from := f.From
+		for _, b := range f.batches {
+			offset := max(b.BaseOffset(), r.start)
+			if own := EpochAt(r.epochs, offset); own >= 0 && own < b.LeaderEpoch() && !inHole(r.holes, offset) {
+				return from
+			}
+			from = b.NextOffset()
+		}
+	}
+	return -1
 }
 
 // Dirty returns the offset from which the repaired log may have values that later records replace.

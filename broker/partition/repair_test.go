@@ -260,6 +260,29 @@ func TestRepairRejectsOtherHistory(t *testing.T) {
 	}
 }
 
+// A former leader's snapshot includes a marker that was never replicated.
+func TestRepairReplacesAnUncommittedEnd(t *testing.T) {
+	batchAt := func(b record.Batch, offset int64, epoch int32) record.Batch {
+		record.Assign(b, offset, epoch)
+		return b
+	}
+	shared := batchAt(plainBatch(0, 0, "shared"), 0, 0)
+	c := loadCopy(t, []record.Batch{shared, batchAt(record.Marker(record.ControlAbort, 7, 0, 0, 0), 1, 0)}, true)
+	source := loadCopy(t, []record.Batch{shared, batchAt(record.Marker(record.ControlCommit, 8, 0, 0, 0), 1, 1)}, true)
+	if err := c.SaveSnapshot(); err != nil {
+		t.Fatal(err)
+	}
+	c.log.Corrupt(1, 2)
+	c = reload(t, c.log, true)
+	c.repairFrom(t, source)
+	if got, want := c.DescribeProducers(), source.DescribeProducers(); c.log.Damage() != nil || !slices.Equal(got, want) {
+		t.Errorf("the damage is %v, and the producers are %v, want %v", c.log.AllDamage(), got, want)
+	}
+	if got, want := c.Epochs(), source.Epochs(); !slices.Equal(got, want) {
+		t.Errorf("the leader epochs are %v, want %v", got, want)
+	}
+}
+
 // Records that a source has given up are taken from another one, or stay lost.
 func TestRepairSkipsGivenUpRecords(t *testing.T) {
 	history, _ := randomHistory(rand.New(rand.NewPCG(testseed.Get(t), 3)))
