@@ -45,8 +45,8 @@ func expendable(mounts string, sources []config.Source) config.Source {
 		return config.Source{}.WithWarning(warning)
 	}
 	for line := range strings.Lines(mounts) {
-		if f := strings.Fields(line); len(f) > 4 && mountOf(mounts, f[4]).isAnonymous() && !slices.Contains(paths, f[4]) {
-			paths = append(paths, f[4])
+		if m, ok := parseMount(line); ok && mountOf(mounts, m.target).isAnonymous() && !slices.Contains(paths, m.target) {
+			paths = append(paths, m.target)
 		}
 	}
 	return config.FromMap(Origin, map[string]string{"internal.expendable.dirs": strings.Join(paths, ",")}).WithWarning(warning)

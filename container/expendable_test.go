@@ -30,7 +30,7 @@ func TestExpendableDirectories(t *testing.T) {
 		"bound": "/srv/kafka rw - ext4", "tmpfs": "/ rw - tmpfs", "host-tmpfs": "/kafka rw - tmpfs", "disk": "/ rw - xfs",
 	} {
 		source, rest, _ := strings.Cut(source, " ")
-		mounts += fmt.Sprintf("2 1 0:2 %s %s/%s %s none rw\n", source, root, name, rest)
+		mounts += fmt.Sprintf("2 1 0:2 %s %s/%s %s none rw\n", source, strings.ReplaceAll(root, " ", `\040`), name, rest)
 		if err := errors.Join(os.Mkdir(root+"/"+name, 0o755), os.Symlink(name, root+"/to-"+name)); err != nil {
 			t.Fatal(err)
 		}

@@ -16,16 +16,20 @@ type mount struct {
 	isTmpfs bool
 }
 
+func parseMount(line string) (m mount, ok bool) {
+	f := strings.Fields(line)
+	if len(f) < 5 {
+		return m, false
+	}
+	return mount{f[3], strings.ReplaceAll(f[4], `\040`, " "), strings.Contains(line, " - tmpfs ") && f[3] == "/"}, true
+}
+
 // mountOf returns the mount that contains an absolute path.
 func mountOf(mounts, path string) mount {
 	found := mount{target: "/"}
 	for line := range strings.Lines(mounts) {
-		f := strings.Fields(line)
-		if len(f) < 5 {
-			continue
-		}
-		if target := strings.ReplaceAll(f[4], `\040`, " "); strings.HasPrefix(path+"/", target+"/") && len(target) >= len(found.target) {
-			found = mount{f[3], target, strings.Contains(line, " - tmpfs ") && f[3] == "/"}
+		if m, ok := parseMount(line); ok && strings.HasPrefix(path+"/", m.target+"/") && len(m.target) >= len(found.target) {
+			found = m
 		}
 	}
 	return found
