@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 
 	"weir/broker/brokertest"
+	"weir/internal/cmdline"
 	"weir/internal/testwait"
 	"weir/security/securitytest"
 )
@@ -98,7 +99,7 @@ func TestBranchOfSecuredSource(t *testing.T) {
 	write(settings + `"wrong";`)
 	code, _, errs := output(nil, "branch", source, "--command-config", file, "--set", "log.dirs="+t.TempDir(),
 		"--set", "listeners=PLAINTEXT://127.0.0.1:0", "--set", "http.listeners=")
-	for _, want := range []string{"Invalid username or password", "weir doctor " + source + " --command-config " + file} {
+	for _, want := range []string{"Invalid username or password", "weir doctor " + source + " --command-config " + cmdline.Quote(file)} {
 		if code != 1 || !strings.Contains(errs, want) {
 			t.Errorf("with a wrong password: exit %d, %q, want %q", code, errs, want)
 		}

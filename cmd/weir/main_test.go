@@ -20,6 +20,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"weir/internal/cmdline"
 	"weir/internal/testenv"
 	"weir/tools"
 )
@@ -119,7 +120,7 @@ func TestFileArgument(t *testing.T) {
 		t.Errorf("exit %d, %q", code, errs)
 	}
 	want = "weir: unknown command \"" + file + "\" for \"weir\": to run a broker with this file, use weir broker " +
-		file + "\n"
+		cmdline.Quote(file) + "\n"
 	if code, _, errs := output(nil, file); code != 1 || errs != want {
 		t.Errorf("exit %d, %q", code, errs)
 	}

@@ -16,6 +16,7 @@ import (
 
 	"weir/broker/brokertest"
 	"weir/broker/status"
+	"weir/internal/cmdline"
 	"weir/proxy"
 	"weir/proxy/filter"
 )
@@ -82,7 +83,7 @@ func TestHint(t *testing.T) {
 	}
 	server := silent.Addr().String()
 	_, err = Connect(t.Context(), Options{Server: server, Config: file}, Streams{})
-	want := "run: weir doctor " + server + " --command-config " + file
+	want := "run: weir doctor " + server + " --command-config " + cmdline.Quote(file)
 	if err == nil || !strings.HasSuffix(err.Error(), want) {
 		t.Errorf("got the error %v, want %q at its end", err, want)
 	}
