@@ -21,13 +21,33 @@ type comparison struct {
 
 // compare pairs the ids that both brokers return for the first time, and renders the responses.
 func (e *episode) compare(x *exchange) *comparison {
-	kafka := e.normalize(x.responses[atKafka], nil)
-	for path, ours := range e.normalize(x.responses[atOurs], nil).chosen {
-		if theirs := kafka.chosen[path]; theirs != nil && e.toOurs[theirs] == nil && e.toKafka[ours] == nil {
+	kafka, chosen := e.normalize(x.responses[atKafka], nil), e.normalize(x.responses[atOurs], nil).chosen
+	pair := func(theirs, ours any) {
+		if theirs != nil && ours != nil && e.toOurs[theirs] == nil && e.toKafka[ours] == nil {
 			e.toOurs[theirs], e.toKafka[ours] = ours, theirs
 		}
 	}
+	for path, ours := range chosen {
+		pair(kafka.chosen[path], ours)
+	}
+	// If an ACL has hidden a new topic, an assignment can be the first to show its id, which is then part of the path.
+	if x.key == kmsg.ConsumerGroupHeartbeat {
+		pair(onlyNewTopicID(kafka.chosen, e.toOurs), onlyNewTopicID(chosen, e.toKafka))
+	}
 	return &comparison{x, e, kafka.out, e.normalize(x.responses[atOurs], e.toKafka).out}
+}
+
+// onlyNewTopicID returns nil unless exactly one of the chosen topic ids is not paired.
+func onlyNewTopicID(chosen map[string]any, paired idMap) (only any) {
+	for _, id := range chosen {
+		if _, isTopic := id.([16]byte); isTopic && paired[id] == nil {
+			if only != nil && only != id {
+				return nil
+			}
+			only = id
+		}
+	}
+	return only
 }
 
 // unexplained returns the differences that no rule allows.
