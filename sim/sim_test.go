@@ -57,7 +57,7 @@ func TestSeeds(t *testing.T) {
 		1970836300,          // a move that replaces an unfinished one gets stuck, and has a surplus replica
 		3092,                // a follower is loaded again with a damaged end, and does not know yet that it leads
 		3196,                // the same, while it joins the ISR
-		224575100,           // a repair replaces a former leader's uncommitted batch, which its snapshot includes
+		224575100,           // a source has other batches in place of a former leader's damaged, uncommitted end
 	}
 	if seeds == 1 {
 		regressions = nil

@@ -104,7 +104,7 @@ func (p *Partition) NewRepair(damage []Range, aborted []record.AbortedTxn) *Repa
 func (r *Repair) Fetch(
 	sources, chunkBytes, maxBytes int, ask func(source int, q *RepairRequest) *RepairOffer,
 ) {
-	for _, d := range r.damage {
+	for _, d := range r.splitDamage() {
 		q := RepairRequest{ID: r.id, Replica: r.self, Range: d, Before: d.From - 1, After: d.To, MaxBytes: chunkBytes}
 		for _, h := range r.holes {
 			if h.From <= q.After && q.After < h.To {
@@ -127,6 +127,20 @@ func (r *Repair) Fetch(
 			}
 		}
 	}
+}
+
+// splitDamage begins a new range at each hole. A snapshot can end within damage, and the hole after it
+// must be filled from a source that has the snapshot's last leader epoch there.
+func (r *Repair) splitDamage() (ranges []Range) {
+	for _, d := range r.damage {
+		for _, h := range r.holes {
+			if d.From < h.From && h.From < d.To {
+				ranges, d.From = append(ranges, Range{d.From, h.From}), h.From
+			}
+		}
+		ranges = append(ranges, d)
+	}
+	return ranges
 }
 
 // chooseFill returns the acceptable batches that begin first, and the offset at which to continue.
@@ -179,35 +193,17 @@ func (r *Repair) isCleanBelow(byAll int64) bool { return byAll <= max(r.byAll, r
 func (p *Partition) EndRepairs() { p.withheld, p.producers.awaitsRepair = 0, false }
 
 // CheckRepair reports whether the fills are still acceptable. If the state was derived without some
-// of their batches, forgetFrom is not negative: the caller must then durably remove the snapshots
+// of their offsets, forgetFrom is not negative: the caller must then durably remove the snapshots
 // above it and the aborted transactions from it on, before it changes the log.
 func (p *Partition) CheckRepair(r *Repair) (forgetFrom int64, ok bool) {
-	forgetFrom = r.firstReplaced()
+	forgetFrom = -1
 	holes := p.producers.holes
 	for _, f := range r.Fills {
-		fillsHole := slices.ContainsFunc(holes, func(h hole) bool { return h.From < f.To && f.From < h.To })
-		if fillsHole && (forgetFrom < 0 || holes[0].From < forgetFrom) {
+		if slices.ContainsFunc(holes, func(h hole) bool { return h.From < f.To && f.From < h.To }) {
 			forgetFrom = holes[0].From
 		}
 	}
 	return forgetFrom, p.failure == protocol.None && r.isCleanBelow(p.compactedByAll) && slices.Equal(holes, r.holes)
-}
-
-// firstReplaced returns the offset from which the fills may differ from the lost batches, or -1. In a
-// compacted log, rule 2 accepts committed batches of a later leader epoch than the log had there. The lost
-// ones may have been a former leader's uncommitted end, which a snapshot still includes.
-func (r *Repair) firstReplaced() int64 {
-	for _, f := range r.Fills {
-		from := f.From
-		for _, b := range f.batches {
-			offset := max(b.BaseOffset(), r.start)
-			if own := EpochAt(r.epochs, offset); own >= 0 && own < b.LeaderEpoch() && !inHole(r.holes, offset) {
-				return from
-			}
-			from = b.NextOffset()
-		}
-	}
-	return -1
 }
 
 // Dirty returns the offset from which the repaired log may have values that later records replace.

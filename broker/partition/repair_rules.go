@@ -10,7 +10,9 @@ import (
 //
 //  1. They have valid CRCs, and fit the batches around the damage.
 //  2. They belong to this log's history. Two logs that have the same leader epoch at an offset agree
-//     up to it. If no epoch proves that, the batches must be committed at the source.
+//     up to it. If no epoch proves that, the batches must be committed at the source. If this log has
+//     never had their epoch, they must also be in its clean part: the lost batches may be a former
+//     leader's uncommitted end, which the state includes and only a truncation removes.
 //  3. They lack no records, unless the topic is compacted or follows another cluster. So records
 //     that were given up at the source are not given up here.
 //  4. If the source may have removed a tombstone or an abort marker from the range, this log is clean
@@ -35,6 +37,7 @@ type judgement struct {
 	offer   *RepairOffer
 	upper   int32 // this log's epoch after the damage, or -1
 	proven  int64 // the source has this log's history below this offset, whatever its epochs
+	shared  int64 // below this offset, a later epoch than this log's has begun in a gap
 	mayLack bool
 }
 
@@ -114,9 +117,12 @@ func (r *Repair) newJudgement(q *RepairRequest, o *RepairOffer) *judgement {
 	differs := func(own, other int32) bool {
 		return own >= 0 && other >= 0 && (other > own || other < own && !j.mayLack)
 	}
+	if !r.unclean {
+		j.shared = r.clean
+	}
 	switch {
 	case j.upper >= 0 && o.EpochAfter == j.upper:
-		j.proven = q.After
+		j.proven, j.shared = q.After, q.After
 	case differs(EpochAt(r.epochs, q.Before), o.EpochBefore):
 	case r.unclean && differs(j.upper, o.EpochAfter):
 	default:
@@ -130,9 +136,11 @@ func (j *judgement) checkEpoch(b record.Batch, previous int32) string {
 	offset := max(b.BaseOffset(), j.start)
 	epoch, own := b.LeaderEpoch(), EpochAt(j.epochs, offset)
 	var ok bool
-	if !j.mayLack && !inHole(j.holes, offset) && own >= 0 {
+	switch isKnown := own >= 0 && !inHole(j.holes, offset); {
+	case isKnown && !j.mayLack:
 		ok = epoch == own
-	} else if epoch >= max(own, previous) && (j.upper < 0 || epoch <= j.upper) {
+	case isKnown && offset >= j.shared && !slices.ContainsFunc(j.epochs, func(e EpochStart) bool { return e.Epoch == epoch }):
+	case epoch >= max(own, previous) && (j.upper < 0 || epoch <= j.upper):
 		ok = epoch == j.upper || b.NextOffset() <= j.proven
 	}
 	if !ok {

@@ -260,26 +260,30 @@ func TestRepairRejectsOtherHistory(t *testing.T) {
 	}
 }
 
-// A former leader's snapshot includes a marker that was never replicated.
-func TestRepairReplacesAnUncommittedEnd(t *testing.T) {
+// The damage of a former leader includes its uncommitted end. With the new leader's batches there, it would not
+// truncate, and would keep the producers and aborted transactions of its snapshot.
+func TestRepairLeavesAnUncommittedEnd(t *testing.T) {
 	batchAt := func(b record.Batch, offset int64, epoch int32) record.Batch {
 		record.Assign(b, offset, epoch)
 		return b
 	}
 	shared := batchAt(plainBatch(0, 0, "shared"), 0, 0)
 	c := loadCopy(t, []record.Batch{shared, batchAt(record.Marker(record.ControlAbort, 7, 0, 0, 0), 1, 0)}, true)
-	source := loadCopy(t, []record.Batch{shared, batchAt(record.Marker(record.ControlCommit, 8, 0, 0, 0), 1, 1)}, true)
-	if err := c.SaveSnapshot(); err != nil {
+	source := loadCopy(t, []record.Batch{
+		shared, batchAt(record.Marker(record.ControlCommit, 8, 0, 0, 0), 1, 1), batchAt(plainBatch(0, 0, "committed"), 2, 1),
+	}, true)
+	if err := errors.Join(c.SaveSnapshot(), c.log.Append(batchAt(plainBatch(0, 0, "lost"), 2, 0), record.Set{Base: 2, Next: 3})); err != nil {
 		t.Fatal(err)
 	}
-	c.log.Corrupt(1, 2)
+	c.log.Corrupt(0, 3) // the last offset is after the snapshot, so its epoch is unknown
 	c = reload(t, c.log, true)
+	c.SetCompacted(1)
 	c.repairFrom(t, source)
-	if got, want := c.DescribeProducers(), source.DescribeProducers(); c.log.Damage() != nil || !slices.Equal(got, want) {
-		t.Errorf("the damage is %v, and the producers are %v, want %v", c.log.AllDamage(), got, want)
+	if got, want := c.log.AllDamage(), []memlog.Damage{{From: 1, To: 3}}; !slices.Equal(got, want) {
+		t.Fatalf("the damage %v remains, want %v", got, want)
 	}
-	if got, want := c.Epochs(), source.Epochs(); !slices.Equal(got, want) {
-		t.Errorf("the leader epochs are %v, want %v", got, want)
+	if diverging, damage := (EpochEnd{0, 1}), []Range{{1, 3}}; c.CutsCompacted(diverging, damage) || c.CutsDamage(diverging, damage) {
+		t.Error("the truncation must wait for another repair")
 	}
 }
 
