@@ -110,7 +110,7 @@ func (x *injection) fire() error {
 	return nil
 }
 
-// drop ends a request that is not handled. An OffsetCommit that a reset has ended succeeds without being stored, like
+// drop ends a request without its response. An OffsetCommit that a reset has ended succeeds without effect, like
 // any stale commit. After a closed connection, its client would repeat it, and it would look like the next test's.
 func (x *injection) drop(reason error) (Response, error) {
 	if x.call.Header.Key != int16(kmsg.OffsetCommit) || !errors.Is(reason, ErrInjected) || !x.fault.IsEndedByReset() {
@@ -138,7 +138,7 @@ func (x *injection) end(resp Response, err error) (Response, error) {
 		if r, ok := resp.(Streamed); ok {
 			r.Release()
 		}
-		return nil, err
+		return x.drop(err)
 	}
 	return resp, nil
 }

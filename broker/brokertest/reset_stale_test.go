@@ -167,29 +167,31 @@ func TestResetDropsALateCommit(t *testing.T) {
 
 // A client would repeat a commit whose connection is closed, and the next test would get that offset.
 func TestResetEndsADelayedCommit(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		network := NewNetwork(t)
-		b := Start(t, WithNetwork(network))
-		kafka := Control(t, b)
-		kafka.CreateTopic(Topic{Name: "a"})
-		admin := kadm.NewClient(client(t, b, kgo.Dialer(network.Dial), kgo.RetryBackoffFn(func(int) time.Duration { return time.Second })))
-		delay := kafka.Inject(Fault{Keys: []string{"OffsetCommit"}, Delay: time.Hour})
-		result := make(chan error)
-		go func() {
-			var offsets kadm.Offsets
-			offsets.AddOffset("a", 0, 1, -1)
-			result <- admin.CommitAllOffsets(t.Context(), "g", offsets)
-		}()
-		delay.Wait(1)
-		Reset(t, b)
-		kafka.CreateTopic(Topic{Name: "a"})
-		if err := <-result; err != nil {
-			t.Errorf("the commit failed: %v", err)
-		}
-		if stored, _ := admin.FetchOffsets(t.Context(), "g"); len(stored) > 0 { // the group may not exist
-			t.Errorf("the next test has the offsets %v", stored)
-		}
-	})
+	for _, after := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			network := NewNetwork(t)
+			b := Start(t, WithNetwork(network))
+			kafka := Control(t, b)
+			kafka.CreateTopic(Topic{Name: "a"})
+			admin := kadm.NewClient(client(t, b, kgo.Dialer(network.Dial), kgo.RetryBackoffFn(func(int) time.Duration { return time.Second })))
+			delay := kafka.Inject(Fault{Keys: []string{"OffsetCommit"}, Delay: time.Hour, After: after})
+			result := make(chan error)
+			go func() {
+				var offsets kadm.Offsets
+				offsets.AddOffset("a", 0, 1, -1)
+				result <- admin.CommitAllOffsets(t.Context(), "g", offsets)
+			}()
+			delay.Wait(1)
+			Reset(t, b)
+			kafka.CreateTopic(Topic{Name: "a"})
+			if err := <-result; err != nil {
+				t.Errorf("after=%v: the commit failed: %v", after, err)
+			}
+			if stored, _ := admin.FetchOffsets(t.Context(), "g"); len(stored) > 0 { // the group may not exist
+				t.Errorf("after=%v: the next test has the offsets %v", after, stored)
+			}
+		})
+	}
 }
 
 // A member that returns after its session timeout continues at its old position, and commits the log's end.
