@@ -19,7 +19,7 @@ import (
 //     coordinator, and the member has exactly the topics that existed.
 //  4. The member has had it since an earlier join. Or it is not superseded, and unless its connection has
 //     asked for the coordinator, the member has not joined with the same topics before. Another member id on
-//     the same connection counts as the same member.
+//     the same connection counts as the same member, unless that has left.
 //
 // If members of two groups meet these conditions, it belongs to both, so that no wait succeeds by mistake.
 type lookup struct {

@@ -66,6 +66,14 @@ func TestUnnoticedTopics(t *testing.T) {
 			r.Member = "n"
 			s.NoteMember(c, r)
 		}, began, false},
+		"it leaves and subscribes to another topic": {[]string{"orders"}, nil, func(s *Subscriptions, c *Connection) {
+			r := MemberRequest{Group: "billing", Member: "m", Topics: []string{"orders"}, Joins: true, Client: app, At: began}
+			s.NoteMember(c, r)
+			s.NoteMember(c, MemberRequest{Group: "billing", Member: "m", Leaves: true})
+			s.NoteLookup(&Connection{}, Lookup{Client: app, Topics: both}, func(topic string) bool { return topic == "orders" }, began)
+			r.Member = "n"
+			s.NoteMember(c, r)
+		}, began, true},
 		"the previous test's consumer": {both, func(s *Subscriptions, c *Connection) {
 			c.IsClosed.Store(true)
 			s.Reset()

@@ -82,7 +82,7 @@ func (s *Subscriptions) NoteMember(c *Connection, r MemberRequest) {
 	m := s.groups[r.Group][subscriberID{member: r.Member}]
 	if m == nil && r.Joins {
 		former := s.replace(r.Group, c)
-		if m = s.add(r.Group, subscriberID{member: strings.Clone(r.Member)}); m != nil && former != nil {
+		if m = s.add(r.Group, subscriberID{member: strings.Clone(r.Member)}); m != nil && former != nil && !former.hasLeft {
 			*m = *former
 		}
 	}
