@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"weir/protocol"
 )
 
 // What a broker reports instead of the end of its log.
@@ -226,5 +228,26 @@ func TestLossesLimitEarlierPositions(t *testing.T) {
 	}
 	if w.commit([]Record{&RemoveTopicRecord{id.Topic}}); stored() != keptLosses || len(w.m.Losses(id)) != keptLosses {
 		t.Errorf("%d keys outlive their topic, want exactly its losses", stored())
+	}
+}
+
+// A recovery leaves the replicas of emptied brokers unassigned. If they stayed so, a later election would take an
+// empty directory for the log of the last leader.
+func TestUnassignedReplicaGetsItsDirectory(t *testing.T) {
+	w := currentCluster(t, "false")
+	w.stopAll()
+	id, want := w.firstOfT(), w.part(0).Directories
+	w.commit([]Record{&PartitionChangeRecord{
+		TopicID: id.Topic, Leader: NoLeaderChange, LeaderRecoveryState: -1, Directories: slices.Repeat([]protocol.UUID{DirUnassigned}, 3),
+	}})
+	w.recreate(startOrders[0], [3]int64{5, 5, 5})
+	p := w.part(0)
+	if p.Leader < 0 {
+		t.Fatalf("no leader: %+v", p)
+	}
+	for i, r := range p.Replicas {
+		if isAssigned := p.Directories[i] == want[i]; isAssigned != slices.Contains(p.ISR, r) {
+			t.Errorf("broker %d has the directory %v, and the ISR is %v", r, p.Directories[i], p.ISR)
+		}
 	}
 }

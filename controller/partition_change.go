@@ -274,7 +274,7 @@ func (c *partitionChange) recordAssignment(rec *PartitionChangeRecord) {
 				dirs[i] = c.newDirectory(r)
 			}
 		}
-		if !slices.Equal(dirs, c.old.Directories) {
+		if dirs = c.assignSynced(rec, dirs); !slices.Equal(dirs, c.old.Directories) {
 			rec.Directories = dirs
 		}
 		if !slices.Equal(c.replicas, c.old.Replicas) {
@@ -287,6 +287,22 @@ func (c *partitionChange) recordAssignment(rec *PartitionChangeRecord) {
 	if !slices.Equal(c.adding, c.old.Adding) {
 		rec.Adding = notNull(c.adding)
 	}
+}
+
+// assignSynced gives the in-sync replicas that a recovery has left unassigned their broker's only directory. Such a
+// broker reports none, and an unassigned replica would count as present on any directory, even an empty one.
+func (c *partitionChange) assignSynced(rec *PartitionChangeRecord, dirs []protocol.UUID) []protocol.UUID {
+	isLed := rec.Leader >= 0 || rec.ISR != nil && rec.Leader == NoLeaderChange && c.old.Leader >= 0
+	if !isLed || !slices.Contains(dirs, DirUnassigned) {
+		return dirs
+	}
+	dirs = slices.Clone(dirs)
+	for i, d := range dirs {
+		if r := c.replicas[i]; d == DirUnassigned && (r == rec.Leader || slices.Contains(rec.ISR, r)) {
+			dirs[i] = c.image.defaultDir(r)
+		}
+	}
+	return dirs
 }
 
 func (c *partitionChange) newDirectory(r int32) protocol.UUID {
