@@ -144,7 +144,7 @@ func (h *volumeHistory) step() {
 	// A node may stay without its volume into the next step, if the cluster has made up for that.
 	switch {
 	case isRemoved:
-		h.followRemedies(logged)
+		h.followRemedies(logged, emptied)
 	case len(mistaken) > 0 && (h.waits || len(mistaken) < len(h.unmounted) || len(others) == 0 || len(complete) <= len(mistaken) || !h.isHealthy() || h.rand.IntN(2) == 0):
 		h.undo(mistaken, h.rand.IntN(2) == 0)
 	}
@@ -206,12 +206,15 @@ func (h *volumeHistory) isHealthy() bool {
 }
 
 // followRemedies sets what the logs say until the cluster works. The configs stay for the rest of the history.
-func (h *volumeHistory) followRemedies(since int) {
+func (h *volumeHistory) followRemedies(since int, emptied []int32) {
 	for range 4 {
 		if h.isHealthy() {
 			return
 		}
 		remedies := h.remedies(since)
+		if len(remedies) == 0 && h.waits { // a second cluster does not yield by itself
+			remedies = h.ownRemedies(since, emptied...)
+		}
 		since = len(h.read(h.log))
 		h.giveUp(remedies)
 		h.Sleep(75 * time.Second)

@@ -60,9 +60,21 @@ func (c *Cluster) giveUp(dirs map[int32]string) {
 
 // ownRemedy returns the directories that a node has last named to leave its cluster.
 func (c *Cluster) ownRemedy(id int32) string {
-	all := regexp.MustCompile(fmt.Sprintf(`node%d level=ERROR .* set lost\.data\.directories=(\S+) \(\w+\) on this node`, id)).FindAllStringSubmatch(c.read(c.log), -1)
-	if len(all) == 0 {
+	dirs := c.ownRemedies(0, id)[id]
+	if dirs == "" {
 		c.Fatalf("node %d has named no remedy", id)
 	}
-	return all[len(all)-1][1]
+	return dirs
+}
+
+// ownRemedies is ownRemedy for those nodes that have named one after a position of the log.
+func (c *Cluster) ownRemedies(since int, ids ...int32) map[int32]string {
+	found := map[int32]string{}
+	for _, id := range ids {
+		remedy := regexp.MustCompile(fmt.Sprintf(`node%d level=ERROR .* set lost\.data\.directories=(\S+) \(\w+\) on this node`, id))
+		for _, m := range remedy.FindAllStringSubmatch(c.read(c.log)[since:], -1) {
+			found[id] = m[1]
+		}
+	}
+	return found
 }
