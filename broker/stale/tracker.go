@@ -146,7 +146,9 @@ type Conn struct {
 func (c *Conn) isOpen() bool { return !c.isClosed && (c.peer == nil || !c.peer.HasClosed()) }
 
 // HasStale reports whether any partition of the connection may be at a stale position, or have stale metadata.
-func (c *Conn) HasStale() bool { return c != nil && (c.hasStale.Load() > 0 || c.mustRefresh.Load() > 0) }
+func (c *Conn) HasStale() bool {
+	return c != nil && (c.hasStale.Load() > 0 || c.mustRefresh.Load() > 0)
+}
 
 // Enable starts the tracking, for a broker that expects resets.
 func (t *Tracker) Enable() { t.isEnabled.Store(true) }
