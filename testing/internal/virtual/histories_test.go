@@ -22,6 +22,7 @@ type volumeHistory struct {
 	*witnesses
 	rand      *rand.Rand
 	waits     bool             // lost.data.policy=wait
+	isKnown   bool             // the configs identify the cluster
 	unmounted map[int32]func() // mounts the volume of a node that runs without it
 }
 
@@ -50,6 +51,7 @@ func TestVolumeHistories(t *testing.T) {
 				o.Set = append(o.Set, fixedClusterID)
 			}
 			h := &volumeHistory{rand: r, waits: r.IntN(5) == 0, unmounted: map[int32]func(){}}
+			h.isKnown = slices.Contains(o.Set, fixedClusterID) || strings.HasPrefix(l.name, "ZooKeeper")
 			if h.waits {
 				o.Set = append(o.Set, "lost.data.policy=wait")
 			}
@@ -122,11 +124,13 @@ func (h *volumeHistory) step() {
 		}
 		h.Wipe(id)
 	}
-	logged := len(h.read(h.log))
+	logged, mayYield := len(h.read(h.log)), !h.waits
 	if first := map[order][]int32{emptyFirst: emptied, othersFirst: others}[o]; first != nil {
 		h.Start(first...)
 		h.Sleep(12 * time.Second)
-		h.useSecondCluster(o, emptied)
+		if h.useSecondCluster(o, emptied) {
+			mayYield = h.isKnown // nodes with named volumes need that
+		}
 	}
 	h.Start(h.Nodes()...)
 	h.Sleep(75 * time.Second) // longer than the registration timeout
@@ -144,7 +148,7 @@ func (h *volumeHistory) step() {
 	// A node may stay without its volume into the next step, if the cluster has made up for that.
 	switch {
 	case isRemoved:
-		h.followRemedies(logged, emptied)
+		h.followRemedies(logged, emptied, mayYield)
 	case len(mistaken) > 0 && (h.waits || len(mistaken) < len(h.unmounted) || len(others) == 0 || len(complete) <= len(mistaken) || !h.isHealthy() || h.rand.IntN(2) == 0):
 		h.undo(mistaken, h.rand.IntN(2) == 0)
 	}
@@ -174,11 +178,13 @@ func (h *volumeHistory) countSetAside(ids []int32) (count int) {
 }
 
 // useSecondCluster creates a topic in the cluster that emptied nodes may have bootstrapped, as an init container would.
-func (h *volumeHistory) useSecondCluster(o order, emptied []int32) {
+func (h *volumeHistory) useSecondCluster(o order, emptied []int32) (isUsed bool) {
 	brokers := slices.DeleteFunc(slices.Clone(emptied), isDedicated)
-	if o == emptyFirst && !h.waits && len(brokers) > 0 && h.checkReady(emptied) == nil && len(h.Topics(brokers[0])) == 0 {
+	isUsed = o == emptyFirst && !h.waits && len(brokers) > 0 && h.checkReady(emptied) == nil && len(h.Topics(brokers[0])) == 0
+	if isUsed {
 		h.CreateTopic("second", brokers[:1])
 	}
+	return isUsed
 }
 
 func (h *volumeHistory) undo(ids []int32, oneAtATime bool) {
@@ -206,13 +212,14 @@ func (h *volumeHistory) isHealthy() bool {
 }
 
 // followRemedies sets what the logs say until the cluster works. The configs stay for the rest of the history.
-func (h *volumeHistory) followRemedies(since int, emptied []int32) {
+// If a second cluster may yield by itself, it must do so.
+func (h *volumeHistory) followRemedies(since int, emptied []int32, mayYield bool) {
 	for range 4 {
 		if h.isHealthy() {
 			return
 		}
 		remedies := h.remedies(since)
-		if len(remedies) == 0 && h.waits { // a second cluster does not yield by itself
+		if len(remedies) == 0 && !mayYield {
 			remedies = h.ownRemedies(since, emptied...)
 		}
 		since = len(h.read(h.log))
