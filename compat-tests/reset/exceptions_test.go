@@ -47,6 +47,9 @@ var exceptions = []exception{
 		"a request, until its next refresh (RD_KAFKA_TOPIC_S_NOTEXISTS in rd_kafka_msg_partitioner)"},
 	{`confluent-kafka-share`, `config broker all message.max.bytes`, "orders invoices", "a coordinator that cannot write " +
 		"returns UNKNOWN_SERVER_ERROR, which is fatal (rd_kafka_cgrp_handle_ShareGroupHeartbeat)"},
+	{`confluent-kafka-share`, `(\w+) has failed after .*((restart|crash|stop) \d of 3|move|delete (orders|invoices)).*count changed`, "$1",
+		"a topic that was missing stays so if it returns with the same id (rd_kafka_topic_set_exists), and the client " +
+			"does not look up the new leaders of such a topic (rd_kafka_metadata_leader_query_tmr_cb)"},
 	{`kafka-go`, `restart|crash|stop|move|delete (orders|invoices)`, "producer", "with acks=0, it loses what it sends " +
 		"to a former leader (Client.Produce), until a timer refreshes its metadata (connPool.discover)"},
 	{`kafkajs`, `(restart|crash|stop) \d of 3|move|delete (orders|invoices)`, "producer", "it retries by broker, so it " +
@@ -80,7 +83,11 @@ func (s *suite) resetsAllMembers() bool {
 // next probe first waits for their positions.
 var evicts = regexp.MustCompile(`rewind (orders|invoices)`)
 
-var typeError = regexp.MustCompile(`Cannot read properties of undefined`)
+// These are messages on a client's standard error: of a crashed KafkaJS, and of librdkafka about a missing topic.
+var (
+	typeError    = regexp.MustCompile(`Cannot read properties of undefined`)
+	noPartitions = regexp.MustCompile(`partition count changed from \d+ to 0`)
+)
 
 // twoRetries is how long aiokafka needs to notice a deletion, and to fail two commits.
 const twoRetries = 300 * time.Millisecond
@@ -108,7 +115,7 @@ func (s *suite) symptoms(err error) (symptoms []string) {
 		case strings.HasPrefix(text, "consumer of "+topic) && s.countMembers(topic) > 1:
 			add("has joined twice")
 		case strings.HasPrefix(text, "consumer of "+topic):
-			add("has failed")
+			add("has failed", noPartitions.FindString(text))
 		}
 	}
 	return symptoms
