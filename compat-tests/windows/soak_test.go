@@ -40,8 +40,14 @@ func TestWritersOverKills(t *testing.T) {
 	var running sync.WaitGroup
 	all := map[string]*acks{}
 	for topic, write := range writers {
-		all[topic] = &acks{numbers: map[int]bool{}}
-		running.Go(func() { write(t, b.Addr, all[topic], stop) })
+		acked := &acks{numbers: map[int]bool{}, started: make(chan struct{})}
+		all[topic] = acked
+		running.Go(func() { write(t, b.Addr, acked, stop) })
+		select { // Java downloads and compiles first, which can take as long as all kills
+		case <-acked.started:
+		case <-compat.WaitContext(t).Done():
+			t.Errorf("%s has written no record after %v", topic, compat.WaitLimit)
+		}
 	}
 	random := rand.New(rand.NewPCG(testseed.Get(t), 0))
 	kills := 0
@@ -84,11 +90,15 @@ func TestWritersOverKills(t *testing.T) {
 type acks struct {
 	mu      sync.Mutex
 	numbers map[int]bool
+	started chan struct{} // closed at the first acknowledgement
 }
 
 func (a *acks) add(first, count int) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
+	if len(a.numbers) == 0 {
+		close(a.started)
+	}
 	for n := range count {
 		a.numbers[first+n] = true
 	}
