@@ -239,8 +239,10 @@ func TestBackupPredatesPassword(t *testing.T) {
 			setPassword(c, "changed")
 			c.putBack(backups...)
 			c.options.Set = login(user, "changed")
+			requests := func() int { return c.Logged("reject this node's password") + c.Logged("also change it") }
+			before := requests() // until they stopped, the nodes did have an outdated password
 			c.expectRejection(1, broker.RecoveryOptions{}, advice)
-			if c.Logged("reject this node's password")+c.Logged("also change it") > 0 {
+			if requests() > before {
 				c.Errorf("the log asks for the password that is already configured")
 			}
 			c.options.Set = remedy
