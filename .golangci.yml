@@ -17,7 +17,7 @@ linters:
     presets: [std-error-handling]
     rules:
       # These packages copy error texts of Kafka's tools and of Confluent's servers.
-      - {path: ^(tools|registry|rest/v2|rest/v3)/, text: ST1005, linters: [staticcheck]}
+      - {path: ^(tools|registry|services/rest/v2|services/rest/v3)/, text: ST1005, linters: [staticcheck]}
   settings:
     staticcheck:
       # The defaults of the staticcheck command.
@@ -44,34 +44,34 @@ linters:
           deny:
             - {pkg: weir/, desc: the log knows only record batches; callers pass policies as values}
         state-machines:
-          files: ["${config-path}/controller/**", "${config-path}/coordinator/**", "${config-path}/security/**", "!$test"]
+          files: ["${config-path}/controller/**", "${config-path}/broker/internal/coordinator/**", "${config-path}/security/**", "!$test"]
           deny:
             - {pkg: weir/broker, desc: "the broker runs this package, not the other way around"}
             - {pkg: weir/membership, desc: liveness reaches this package as an argument}
         handlers:
-          files: ["${config-path}/broker/api/**", "!$test"]
+          files: ["${config-path}/broker/internal/request/api/**", "!$test"]
           deny:
-            - {pkg: weir/broker/replica, desc: &interface "use an interface of broker/api: see decision 0004"}
-            - {pkg: weir/broker/coordinators, desc: *interface}
-            - {pkg: weir/broker/server, desc: *interface}
+            - {pkg: weir/broker/internal/replication/replica, desc: &interface "use an interface of broker/internal/request/api: see decision 0004"}
+            - {pkg: weir/broker/internal/request/coordinators, desc: *interface}
+            - {pkg: weir/broker/internal/request/server, desc: *interface}
             - {pkg: weir/controller/raft, desc: *interface}
             - {pkg: weir/wal, desc: *interface}
         hooks:
           files:
-            - "${config-path}/broker/api/**"
+            - "${config-path}/broker/internal/request/api/**"
             - "!${config-path}/broker/api/hooks*.go"
-            - "!${config-path}/broker/api/server.go" # declares the fields
+            - "!${config-path}/broker/internal/request/api/server.go" # declares the fields
             - "!$test"
           deny:
-            - {pkg: weir/broker/fault, desc: &hook "call a hook: see broker/api/hooks.go"}
-            - {pkg: weir/broker/observer, desc: *hook}
-            - {pkg: weir/broker/stale, desc: *hook}
-            - {pkg: weir/internal/findings, desc: *hook}
+            - {pkg: weir/broker/fault, desc: &hook "call a hook: see broker/internal/request/api/hooks.go"}
+            - {pkg: weir/broker/internal/request/observer, desc: *hook}
+            - {pkg: weir/broker/internal/request/stale, desc: *hook}
+            - {pkg: weir/internal/report/findings, desc: *hook}
         broker:
           files: ["${config-path}/broker/**", "!$test"]
           deny:
             - {pkg: weir/proxy, desc: the broker and the proxy are independent}
-            - {pkg: github.com/twmb/franz-go/pkg/kgo, desc: brokers connect to each other through broker/peer}
+            - {pkg: github.com/twmb/franz-go/pkg/kgo, desc: brokers connect to each other through internal/net/peer}
             - {pkg: github.com/prometheus, desc: programs that embed a broker choose their own metrics library}
         proxy:
           files: ["${config-path}/proxy/**", "!$test"]
@@ -86,7 +86,7 @@ linters:
         clients:
           files:
             - "${config-path}/{client,console,cutover,doctor,registry,rest,tools}/**"
-            - "${config-path}/cmd/weir/commands/**"
+            - "${config-path}/cmd/weir/internal/commands/**"
             - "!$test"
           deny:
             - {pkg: weir/broker$, desc: "this is a client of any cluster, and starts no broker"}
@@ -104,6 +104,6 @@ linters:
           deny:
             - {pkg: github.com/tidwall/wal, desc: "use wal: see decision 0003"}
         backtracking:
-          files: [$all, "!${config-path}/tools/**", "!$test"]
+          files: [$all, "!${config-path}/cmd/weir/internal/tools/**", "!$test"]
           deny:
             - {pkg: github.com/dlclark/regexp2, desc: a client's pattern could take exponential time; use regexp}

@@ -33,15 +33,15 @@ export GOFLAGS += -trimpath
 # compilers run in 4 GiB. -toolexec affects neither the tests' environment nor the keys of the build cache.
 export GOFLAGS += '-toolexec=env GOGC=400 GOMEMLIMIT=700MiB'
 
-# Packages that start no goroutine, nor do their tests (internal/lint checks that), so that the race
+# Packages that start no goroutine, nor do their tests (internal/repo/lint checks that), so that the race
 # detector would find nothing. It makes them several times slower.
-SERIAL := broker/partition broker/share/inflight config controller coordinator/group coordinator/group/assignor \
-  coordinator/share coordinator/txn internal/balance protocol protocol/messageset protocol/response proxy/apis \
-  proxy/ports registry/avro registry/jsonschema registry/protobuf registry/readable registry/schema registry/state \
-  registry/validate security/acl security/keystore sim
+SERIAL := broker/internal/replication/partition broker/internal/request/share/inflight config controller broker/internal/coordinator/group broker/internal/coordinator/group/assignor \
+  broker/internal/coordinator/share broker/internal/coordinator/txn internal/report/balance protocol protocol/messageset protocol/response proxy/internal/apis \
+  proxy/internal/ports schema/avro schema/jsonschema schema/protobuf schema/readable schema schema/state \
+  schema/validate security/acl security/keystore broker/internal/tests/sim
 
 # A test that uses one of these names leaves out more than repetitions with -short, or under the race
-# detector, which multiplies memory and time. internal/lint checks that no helper is missing.
+# detector, which multiplies memory and time. internal/repo/lint checks that no helper is missing.
 SHORTENING := testing\.Short|testenv\.IfShort|testenv\.RaceEnabled|testbed\.Long|testbed\.Main|vfstest\.Main
 
 .PHONY: help build install run check test stress test-long test-race test-serial test-skipped test-virtual test-clients test-roundtrip test-reset test-differential test-faults soak compat bench image arm64 platforms cross-vet dist release publish fuzz gofmt golangci vet lint alerts kubernetes clean
@@ -66,7 +66,7 @@ help:
 	@echo 'make release  the commit and the tags of a release (MODULE=host/owner/weir VERSION=1.2.3)'
 	@echo 'make publish  what the workflow of such a tag runs: make dist, both images, and their upload (VERSION, HOMEPAGE, REGISTRY)'
 	@echo 'make fuzz     each fuzz target for FUZZTIME=$(FUZZTIME)'
-	@echo 'make lint     gofmt, golangci-lint, type checks for macOS and Windows, and the checks of internal/lint'
+	@echo 'make lint     gofmt, golangci-lint, type checks for macOS and Windows, and the checks of internal/repo/lint'
 	@echo 'make alerts   the unit tests of the alert rules (promtool)'
 	@echo 'make kubernetes  generate deploy/kubernetes/weir.yaml from the chart (helm)'
 
@@ -102,7 +102,7 @@ endif
 
 check: build
 	@GO='$(GO)' WEIR_BIN="$(CURDIR)/bin/weir" WEIR_BINARY="$(CURDIR)/bin/weir" \
-	  $(GO) run ./internal/check -base '$(BASE)' -rounds '$(REPEAT)' -time '$(REPEAT_TIME)'
+	  $(GO) run ./internal/repo/check -base '$(BASE)' -rounds '$(REPEAT)' -time '$(REPEAT_TIME)'
 
 # Tests that take long do less if testing.Short() is true. Many tests wait for timers, so twice as
 # many packages run concurrently as there are CPUs, and in each of them four tests. make lint runs vet.
@@ -131,7 +131,7 @@ test-race:
 	  if echo 'int main(void) { return 0; }' | $${cc:-cc} -x c -o /dev/null - 2>/dev/null; then race=-race; \
 	  elif [ "$(RACE)" = insist ]; then echo "make: no working C compiler ($${cc:-cc}), and the race detector needs one" >&2; exit 1; fi; \
 	fi; \
-	set -e -- $$($(PACKAGES) | grep -vxF -e weir/internal/lint $(SERIAL:%=-e weir/%)); \
+	set -e -- $$($(PACKAGES) | grep -vxF -e weir/internal/repo/lint $(SERIAL:%=-e weir/%)); \
 	if [ -n "$$race" ]; then \
 	  $(call say,packages with goroutines under the race detector); \
 	  CGO_ENABLED=1 GORACE=atexit_sleep_ms=0 $(GO) test -vet=off -race $(SHORT) -timeout 30m "$$@"; \
@@ -147,13 +147,13 @@ test-serial:
 # Some of these tests measure memory, and a busy machine collects garbage later, so one package runs at a time.
 test-skipped:
 	@$(call say,tests that are shortened by -short or the race detector)
-	@selection=$$(GO='$(GO)' $(GO) run ./internal/check -using '$(SHORTENING)') && $(GO) test -vet=off -p 1 -timeout 30m $$selection
+	@selection=$$(GO='$(GO)' $(GO) run ./internal/repo/check -using '$(SHORTENING)') && $(GO) test -vet=off -p 1 -timeout 30m $$selection
 
 # The tag makes franz-go's locks work in virtual time.
 test-virtual:
 	@$(call say,clusters in virtual time)
 	$(GO) test -vet=off -tags synctests -count=1 -timeout $(if $(WEIR_VIRTUAL_SOAK),0,20m) \
-	  $(if $(RUN),-v -run '$(value RUN)') ./testing/internal/virtual
+	  $(if $(RUN),-v -run '$(value RUN)') ./broker/internal/tests/virtual
 
 test-clients: build
 	@$(call say,Go clients)
@@ -198,8 +198,8 @@ image: build
 # ten times slower, so these are the packages whose code depends most on the processor. Left out are
 # tests that start their own program again, because the kernel does not know how, and long tests
 # with random steps, many groups, crashes, failed calls and damaged files.
-ARM64 := ./wal ./wal/vfs ./protocol/... ./broker/partition/... ./broker/share/inflight ./broker/tier/object \
-  ./coordinator/group ./coordinator/txn ./coordinator/share ./coordinator/wire ./controller ./security/acl
+ARM64 := ./wal ./wal/vfs ./protocol/... ./broker/internal/replication/partition/... ./broker/internal/request/share/inflight ./broker/internal/remote/tier/object \
+  ./broker/internal/coordinator/group ./broker/internal/coordinator/txn ./broker/internal/coordinator/share ./broker/internal/coordinator/wire ./controller ./security/acl
 ARM64_SKIP := ^Test(SIGKILL|FileSizeLimit|.*Walk.*|.*Many.*|CompactionModel|.*IOFails|.*Crashes|CrashAtEveryPoint|DamagedSideFiles|TornTail)$$
 arm64:
 	@command -v qemu-aarch64 >/dev/null || { echo 'make arm64 needs qemu-aarch64 (Debian package qemu-user)' >&2; exit 1; }
@@ -207,7 +207,7 @@ arm64:
 
 # The tests run on this system only, so another check is that the program compiles for the others.
 platforms:
-	$(GO) run ./internal/dist -compile
+	$(GO) run ./internal/repo/dist -compile
 
 # make lint only type-checks for these systems, because vet compiles everything for each of them.
 cross-vet:
@@ -215,7 +215,7 @@ cross-vet:
 	GOOS=windows $(GO) vet ./...
 
 dist:
-	$(GO) run ./internal/dist -version '$(VERSION)' $(if $(HOMEPAGE),-home '$(HOMEPAGE)')
+	$(GO) run ./internal/repo/dist -version '$(VERSION)' $(if $(HOMEPAGE),-home '$(HOMEPAGE)')
 
 release:
 	@deploy/tag-release '$(MODULE)' '$(VERSION)'
@@ -250,14 +250,14 @@ golangci:
 # Only the package that needs the tag gets it, so that lint and the tests compile the others once.
 vet: gofmt
 	@packages=$$($(GO) list ./...) && $(MAKE) --no-print-directory golangci MODULE=. \
-	  LINTED="$$(echo "$$packages" | grep -vx weir/testing/internal/virtual | sed 's/^weir/./' | xargs)"
-	@$(MAKE) --no-print-directory golangci MODULE=. LINTED=./testing/internal/virtual TAGS=synctests
+	  LINTED="$$(echo "$$packages" | grep -vx weir/broker/internal/tests/virtual | sed 's/^weir/./' | xargs)"
+	@$(MAKE) --no-print-directory golangci MODULE=. LINTED=./broker/internal/tests/virtual TAGS=synctests
 	@set -e; for module in $(filter-out .,$(MODULES)); do $(MAKE) --no-print-directory golangci MODULE=$$module LINTED=./...; done
 	$(GO) run -C compat-tests ./internal/typecheck darwin $(MODULES:%=../%)
 	$(GO) run -C compat-tests ./internal/typecheck windows ..
 
 lint: vet
-	$(GO) test -vet=off -count=1 ./internal/lint
+	$(GO) test -vet=off -count=1 ./internal/repo/lint
 
 alerts:
 	promtool test rules deploy/grafana/alerts_test.yaml

@@ -17,11 +17,11 @@ import (
 
 	"weir/broker"
 	"weir/broker/internal/node"
-	"weir/broker/internal/testbed"
+	"weir/broker/internal/tests/testbed"
 	"weir/controller"
-	"weir/internal/testport"
-	"weir/internal/testwait"
-	"weir/testing/workload"
+	"weir/internal/testkit/testport"
+	"weir/internal/testkit/testwait"
+	"weir/internal/testkit/workload"
 )
 
 // holdTopic makes a node apply, but not publish, the metadata that has topic t.

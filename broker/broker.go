@@ -6,15 +6,15 @@ import (
 	"errors"
 	"sync"
 
-	"weir/broker/internal/dirguard"
-	"weir/broker/internal/lineage"
+	"weir/broker/internal/cluster/lineage"
 	"weir/broker/internal/node"
-	"weir/broker/internal/supervisor"
-	"weir/broker/stale"
+	"weir/broker/internal/node/dirguard"
+	"weir/broker/internal/node/supervisor"
+	"weir/broker/internal/request/stale"
 	"weir/broker/trace"
 	"weir/controller/raft"
-	"weir/internal/budget"
-	"weir/internal/syserr"
+	"weir/internal/sys/budget"
+	"weir/internal/sys/syserr"
 )
 
 // Broker is a handle for a broker. It stays valid when the control API or Cluster.Restart restarts the
@@ -22,7 +22,7 @@ import (
 // goroutine.
 type Broker struct {
 	// No field or method of an exported type leads to node.Node, not even a private one: each importer
-	// would compile the node's generic types again. internal/lint checks this.
+	// would compile the node's generic types again. internal/repo/lint checks this.
 	slot
 	cluster    *Cluster    // nil for a single broker
 	supervisor supervision // has the broker only with control.enable

@@ -17,11 +17,11 @@ import (
 	"weir/broker/control"
 	"weir/broker/datadir"
 	"weir/broker/internal/node"
-	"weir/broker/internal/supervisor"
-	"weir/broker/stale"
+	"weir/broker/internal/node/supervisor"
+	"weir/broker/internal/request/stale"
 	"weir/broker/trace"
 	"weir/config"
-	"weir/internal/syserr"
+	"weir/internal/sys/syserr"
 	"weir/wal/vfs"
 )
 

@@ -13,8 +13,8 @@ import (
 	"weir/broker/otel"
 	"weir/config"
 	"weir/controller/raft"
-	"weir/internal/budget"
-	"weir/internal/resolve"
+	"weir/internal/net/resolve"
+	"weir/internal/sys/budget"
 	"weir/protocol"
 	"weir/wal/vfs"
 )

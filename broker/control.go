@@ -6,7 +6,7 @@ import (
 	"weir/broker/control"
 	"weir/broker/fault"
 	"weir/broker/internal/node"
-	"weir/broker/internal/supervisor"
+	"weir/broker/internal/node/supervisor"
 )
 
 // supervision is what a Broker or Cluster needs of its supervisor.Supervisor.

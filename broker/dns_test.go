@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"weir/broker"
-	"weir/broker/internal/testbed"
+	"weir/broker/internal/tests/testbed"
 	"weir/config"
 )
 

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"weir/broker/internal/node"
+	"weir/broker/internal/remote/kafkadata/export"
 )
 
 // Export says where Config.Export writes the data of a broker.
@@ -20,6 +21,9 @@ type Export struct {
 	// those in the logs of this broker. It may be nil.
 	Progress func(done, total int64)
 }
+
+// HandOver gives an export to the owner of the broker's data.
+func HandOver(dir, like string) (user int, err error) { return export.HandOver(dir, like) }
 
 // Exported describes a finished export.
 type Exported struct {

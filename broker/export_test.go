@@ -3,7 +3,7 @@ package broker
 import (
 	"time"
 
-	"weir/internal/resolve"
+	"weir/internal/net/resolve"
 )
 
 // WaitForMetadata returns a configuration with which requests wait for newer metadata for up to

@@ -7,10 +7,10 @@ import (
 	"net"
 	"strconv"
 
-	"weir/broker/api"
 	"weir/broker/internal/node"
-	"weir/broker/login"
-	"weir/broker/server"
+	"weir/broker/internal/request/api"
+	"weir/broker/internal/request/login"
+	"weir/broker/internal/request/server"
 	"weir/config"
 	"weir/security/acl"
 )

@@ -3,7 +3,7 @@ package broker
 import (
 	"net"
 
-	"weir/internal/socket"
+	"weir/internal/net/socket"
 )
 
 // pinnedPorts has the ports that a node got when it asked for free ones, in order. Only one start at

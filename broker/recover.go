@@ -3,8 +3,12 @@ package broker
 import (
 	"context"
 
-	"weir/broker/recovery"
+	"weir/broker/internal/cluster/quorum"
+	"weir/broker/internal/cluster/recovery"
 )
+
+// The errors of a start that the cluster has rejected.
+var ErrNotAdmitted, ErrEnds = quorum.ErrNotAdmitted, quorum.ErrEnds
 
 // Recovery describes how Config.Recover rebuilds a quorum.
 type Recovery struct {

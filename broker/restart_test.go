@@ -14,7 +14,7 @@ import (
 
 	"weir/broker"
 	"weir/broker/brokertest"
-	"weir/broker/internal/testbed"
+	"weir/broker/internal/tests/testbed"
 	"weir/broker/trace"
 	"weir/security/acl"
 )

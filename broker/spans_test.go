@@ -17,7 +17,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"weir/broker"
-	"weir/broker/internal/testbed"
+	"weir/broker/internal/tests/testbed"
 	"weir/broker/otel"
 	"weir/config"
 )

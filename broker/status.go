@@ -3,7 +3,7 @@ package broker
 import (
 	"context"
 
-	"weir/broker/status"
+	"weir/internal/report/status"
 )
 
 // ClusterStatus is the state of a cluster as one of its brokers reports it.

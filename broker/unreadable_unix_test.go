@@ -16,7 +16,7 @@ import (
 
 	"weir/broker"
 	"weir/config"
-	"weir/internal/testwait"
+	"weir/internal/testkit/testwait"
 	"weir/wal/vfs"
 )
 

@@ -16,7 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/kversion"
 
-	"weir/internal/producer"
+	"weir/client/producer"
 )
 
 // Client sends requests to a cluster as Kafka's admin client does.

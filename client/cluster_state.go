@@ -14,8 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/broker/status"
-	"weir/internal/permits"
+	"weir/internal/report/permits"
+	"weir/internal/report/status"
 	"weir/protocol"
 )
 

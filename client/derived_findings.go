@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"weir/internal/findings"
+	"weir/internal/report/findings"
 )
 
 // These limits bound the cost of DeriveFindings.

@@ -14,7 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/findings"
+	"weir/internal/report/findings"
 )
 
 // groupFindings returns the findings that two looks at the groups agree on.

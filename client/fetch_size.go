@@ -5,7 +5,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"weir/internal/budget"
+	"weir/internal/sys/budget"
 	"weir/protocol/record"
 )
 

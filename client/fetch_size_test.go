@@ -16,9 +16,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/broker/brokertest"
-	"weir/internal/budget"
-	"weir/internal/testheap"
-	"weir/internal/testwait"
+	"weir/internal/sys/budget"
+	"weir/internal/testkit/testheap"
+	"weir/internal/testkit/testwait"
 	"weir/protocol/messageset"
 	"weir/protocol/record"
 )

@@ -14,10 +14,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/tagged"
-	"weir/internal/weburl"
+	"weir/internal/report/tagged"
+	"weir/internal/text/weburl"
 	"weir/protocol"
-	"weir/registry/remote"
+	"weir/schema/remote"
 )
 
 // Discovery of the schema registry keeps these invariants:

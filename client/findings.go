@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/findings"
+	"weir/internal/report/findings"
 	"weir/protocol"
 )
 

@@ -10,9 +10,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/java"
-	"weir/internal/offline"
-	"weir/internal/permits"
+	"weir/internal/report/offline"
+	"weir/internal/report/permits"
+	"weir/internal/text/java"
 	"weir/protocol"
 )
 

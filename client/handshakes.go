@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/handshake"
+	"weir/internal/net/handshake"
 )
 
 // handshakes passes the steps of a client's new connections to its timeouts. kgo shares connections, so

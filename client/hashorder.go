@@ -3,7 +3,7 @@ package client
 import (
 	"slices"
 
-	"weir/internal/java"
+	"weir/internal/text/java"
 )
 
 // HashOrder sorts names as a Java HashMap iterates over them, because Kafka's tools print many

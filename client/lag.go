@@ -13,7 +13,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"weir/internal/findings"
+	"weir/internal/report/findings"
 )
 
 // GroupPartition has the progress of a group in one partition. A number is -1 if it is not known.

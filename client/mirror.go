@@ -8,8 +8,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/broker/status"
-	"weir/internal/tagged"
+	"weir/internal/report/status"
+	"weir/internal/report/tagged"
 	"weir/protocol"
 )
 

@@ -11,8 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"weir/broker/status"
-	"weir/internal/offline"
+	"weir/internal/report/offline"
+	"weir/internal/report/status"
 	"weir/protocol"
 )
 

@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/partitioner"
+	"weir/internal/report/partitioner"
 	"weir/protocol/record"
 )
 

@@ -10,8 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/broker/status"
-	"weir/internal/permits"
+	"weir/internal/report/permits"
+	"weir/internal/report/status"
 	"weir/protocol"
 )
 

@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/java"
+	"weir/internal/text/java"
 	"weir/protocol"
 )
 

@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/steady"
+	"weir/internal/sys/steady"
 	"weir/protocol/record"
 )
 

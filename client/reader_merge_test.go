@@ -15,8 +15,8 @@ import (
 
 	"weir/broker/brokertest"
 	"weir/broker/fault"
-	"weir/internal/testwait"
-	"weir/testing/testseed"
+	"weir/internal/testkit/testseed"
+	"weir/internal/testkit/testwait"
 )
 
 // A slow machine must not end a merge.

@@ -15,7 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/broker/brokertest"
-	"weir/internal/testwait"
+	"weir/internal/testkit/testwait"
 	"weir/proxy"
 	"weir/proxy/filter"
 )

@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/grouphistory"
+	"weir/internal/report/grouphistory"
 )
 
 // detailTimeout limits the wait for details, without which the description of a group is still useful.

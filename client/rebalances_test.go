@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/grouphistory"
+	"weir/internal/report/grouphistory"
 )
 
 func TestRepeatedRebalancesAreDropped(t *testing.T) {

@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/broker/status"
+	"weir/internal/report/status"
 )
 
 // DropSilentSeeds makes the client forget the bootstrap servers that neither respond nor fail within

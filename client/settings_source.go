@@ -6,7 +6,7 @@ import (
 	"io"
 	"io/fs"
 
-	"weir/internal/weburl"
+	"weir/internal/text/weburl"
 	"weir/security/connect"
 )
 

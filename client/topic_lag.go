@@ -7,7 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/permits"
+	"weir/internal/report/permits"
 )
 
 // TopicLag says how far the groups that read a topic have read it.

@@ -1,4 +1,4 @@
-module weir-compat
+module weir/compat-tests
 
 go 1.26.0
 

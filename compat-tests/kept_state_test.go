@@ -96,7 +96,7 @@ func hashRecords(text string) string {
 func unpackKafkaSample(t *testing.T) string {
 	t.Helper()
 	const sample = "kafka-4.4.0-stopped"
-	packed, err := os.ReadFile("../broker/kafkadata/kafkadatatest/testdata/samples.tar.zst")
+	packed, err := os.ReadFile("../broker/internal/remote/kafkadata/kafkadatatest/testdata/samples.tar.zst")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"weir-compat/internal/manual"
+	"weir/compat-tests/internal/manual"
 )
 
 // The tests in docs/library.md pass in a new module, after each of the two ways to add Weir to it.

@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"weir/testing/testseed"
+	"weir/internal/testkit/testseed"
 )
 
 // A partition moves from one broker to two others, with the same requests as Kafka's tool sends. It

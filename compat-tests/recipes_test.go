@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"weir-compat/internal/manual"
+	"weir/compat-tests/internal/manual"
 )
 
 // recipe is a section of docs/recipes.md, with a shell for it.

@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"weir/testing/testseed"
+	"weir/internal/testkit/testseed"
 )
 
 // TestKilledRegistries registers schemas at two registries, of which one is killed every few

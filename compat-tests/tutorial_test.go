@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"weir-compat/internal/manual"
+	"weir/compat-tests/internal/manual"
 )
 
 // readPage returns a page of the manual, and the binary for its commands, which also need these programs.

@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/testing/workload"
+	"weir/internal/testkit/workload"
 )
 
 // WaitLimit is how long a test waits for something that must happen, even on an overloaded machine.

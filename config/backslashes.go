@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"weir/internal/lazyregexp"
+	"weir/internal/text/lazyregexp"
 )
 
 // drivePath finds a path that begins with a drive, such as C:\kafka\data.

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"weir/internal/demand"
+	"weir/config/demand"
 )
 
 // demands are the configs of Kafka and Confluent Server that secure a listener, and that Weir cannot act on.

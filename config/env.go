@@ -6,9 +6,9 @@ import (
 	"strconv"
 	"strings"
 
-	"weir/internal/lazyregexp"
-	"weir/internal/textfile"
-	"weir/internal/variables"
+	"weir/internal/text/lazyregexp"
+	"weir/internal/text/textfile"
+	"weir/internal/text/variables"
 )
 
 // notSettings are variables that have the prefix KAFKA_ but configure images or the JVM. Kafka's

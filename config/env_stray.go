@@ -6,9 +6,9 @@ import (
 	"slices"
 	"strings"
 
-	"weir/internal/demand"
-	"weir/internal/spelling"
-	"weir/internal/variables"
+	"weir/config/demand"
+	"weir/internal/text/spelling"
+	"weir/internal/text/variables"
 )
 
 // isOwnConfig reports whether a variable with the prefix WEIR_ can set a key.

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"weir/testing/testseed"
+	"weir/internal/testkit/testseed"
 )
 
 // env resolves variables. It returns the settings as key=value pairs, sorted by key.

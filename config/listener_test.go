@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"weir/testing/testseed"
+	"weir/internal/testkit/testseed"
 )
 
 // text formats a listener as name(protocol)host:port>advertised, followed by C for a controller

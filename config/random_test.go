@@ -4,7 +4,7 @@ import (
 	"math/rand/v2"
 	"testing"
 
-	"weir/testing/testseed"
+	"weir/internal/testkit/testseed"
 )
 
 var junk = []string{

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"time"
-	"weir/internal/spelling"
+	"weir/internal/text/spelling"
 )
 
 // A node that knows of other nodes but has no process.roles does not start.

@@ -5,7 +5,7 @@ import (
 	"strconv"
 	"strings"
 
-	"weir/internal/java"
+	"weir/internal/text/java"
 )
 
 // Rule restricts the values of a setting. The zero Rule allows every value of the setting's type.

@@ -3,7 +3,7 @@ package config
 import (
 	"strings"
 
-	"weir/internal/weburl"
+	"weir/internal/text/weburl"
 )
 
 // IsSecret reports whether no part of a config's value may be shown. That is true of the type

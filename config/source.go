@@ -7,7 +7,7 @@ import (
 
 	"github.com/magiconair/properties"
 
-	"weir/internal/textfile"
+	"weir/internal/text/textfile"
 )
 
 // Source is the settings of one place: a file, the environment or the flags. The zero Source is

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"weir/internal/weburl"
+	"weir/internal/text/weburl"
 )
 
 // httpTable has the settings of the HTTP listener, sorted by name. Kafka has none.

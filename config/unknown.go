@@ -3,7 +3,7 @@ package config
 import (
 	"strings"
 
-	"weir/internal/spelling"
+	"weir/internal/text/spelling"
 )
 
 // foreignPrefixes are prefixes of keys that Weir can ignore: they belong to ZooKeeper, the JVM,

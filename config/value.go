@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"weir/internal/java"
+	"weir/internal/text/java"
 )
 
 // brokerText returns the effective value of a broker setting, as it was written.

@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"strings"
 
-	"weir/internal/balance"
+	"weir/internal/report/balance"
 	"weir/protocol"
 )
 

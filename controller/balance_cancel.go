@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"slices"
 
-	"weir/internal/balance"
+	"weir/internal/report/balance"
 )
 
 // A cancellation keeps all replicas that a move is not adding. But if an own move gets another target

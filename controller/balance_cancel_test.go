@@ -8,8 +8,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/balance"
-	"weir/testing/testseed"
+	"weir/internal/report/balance"
+	"weir/internal/testkit/testseed"
 )
 
 func (b *balancing) partition() *Partition { return b.m.Topic("t").Partitions[0] }

@@ -3,7 +3,7 @@ package controller
 import (
 	"slices"
 
-	"weir/internal/balance"
+	"weir/internal/report/balance"
 	"weir/protocol"
 )
 

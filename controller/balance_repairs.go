@@ -3,7 +3,7 @@ package controller
 import (
 	"slices"
 
-	"weir/internal/balance"
+	"weir/internal/report/balance"
 )
 
 // WaitingRepairs counts the partitions whose replicas the controller should move but does not, by reason.

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"weir/config"
-	"weir/internal/balance"
+	"weir/internal/report/balance"
 	"weir/protocol"
 )
 

@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"time"
 
-	"weir/internal/balance"
+	"weir/internal/report/balance"
 )
 
 // member is a broker as the balancer has last seen it.

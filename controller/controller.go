@@ -4,8 +4,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/config"
-	"weir/internal/reach"
-	"weir/internal/tagged"
+	"weir/internal/report/reach"
+	"weir/internal/report/tagged"
 	"weir/protocol"
 )
 

@@ -8,8 +8,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/testkit/testseed"
 	"weir/protocol"
-	"weir/testing/testseed"
 )
 
 // soleBroker returns a cluster with only broker 1, like the Kafka that gave the answers below.

@@ -8,7 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/java"
+	"weir/internal/text/java"
 	"weir/protocol"
 )
 

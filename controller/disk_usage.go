@@ -1,8 +1,8 @@
 package controller
 
 import (
-	"weir/internal/balance"
-	"weir/internal/tagged"
+	"weir/internal/report/balance"
+	"weir/internal/report/tagged"
 	"weir/protocol"
 
 	"github.com/twmb/franz-go/pkg/kmsg"

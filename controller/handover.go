@@ -4,7 +4,7 @@ import (
 	"maps"
 	"slices"
 
-	"weir/internal/reach"
+	"weir/internal/report/reach"
 )
 
 // A leader that none of its live followers can reach hands over to one of them. The invariants:

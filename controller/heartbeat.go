@@ -6,9 +6,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/balance"
-	"weir/internal/reach"
-	"weir/internal/tagged"
+	"weir/internal/report/balance"
+	"weir/internal/report/reach"
+	"weir/internal/report/tagged"
 	"weir/protocol"
 )
 

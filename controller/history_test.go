@@ -4,7 +4,7 @@ import (
 	"math/rand/v2"
 	"testing"
 
-	"weir/testing/testseed"
+	"weir/internal/testkit/testseed"
 )
 
 // No image lacks an earlier mark of its own history, and a restored one lacks all marks from after the backup.

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"weir/config"
-	"weir/internal/balance"
+	"weir/internal/report/balance"
 )
 
 // InternalTopic describes how to create a topic in which Kafka keeps its own state.

@@ -3,7 +3,7 @@ package controller
 import (
 	"slices"
 
-	"weir/internal/reach"
+	"weir/internal/report/reach"
 )
 
 // ReachReports is the feature with which a broker registers if its heartbeats contain a reach.Report.

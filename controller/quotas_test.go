@@ -22,7 +22,7 @@ func quotaOf(user string, ops ...any) kmsg.AlterClientQuotasRequestEntry {
 	return e
 }
 
-// The golden file of package broker/api has Kafka's responses. This test checks the image.
+// The golden file of package broker/internal/request/api has Kafka's responses. This test checks the image.
 func TestAlterClientQuotas(t *testing.T) {
 	w := soleBroker(t)
 	alter := func(entries ...kmsg.AlterClientQuotasRequestEntry) (codes []protocol.Code) {

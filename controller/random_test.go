@@ -8,7 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/testing/testseed"
+	"weir/internal/testkit/testseed"
 )
 
 type batch struct {

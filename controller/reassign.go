@@ -7,7 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/config"
-	"weir/internal/balance"
+	"weir/internal/report/balance"
 	"weir/protocol"
 )
 
@@ -177,7 +177,7 @@ func (c *Controller) awaitsHeartbeats(in Input, q *kmsg.AlterPartitionAssignment
 // removesRepairSource reports whether the change ends a reassignment although a live replica that stays is
 // damaged or unknown, and no member of the ISR that is known to be intact stays with it.
 // An added replica does not count: its checkpoint may not prove
-// that all of its records were committed (broker/partition/added.go).
+// that all of its records were committed (broker/internal/replication/partition/added.go).
 //
 // Differs from Kafka: a reassignment that would immediately leave only damaged replicas gets
 // INVALID_REPLICA_ASSIGNMENT, and a move can wait for a repair. Kafka deletes the only intact copy.

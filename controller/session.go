@@ -3,7 +3,7 @@ package controller
 import (
 	"math"
 
-	"weir/internal/reach"
+	"weir/internal/report/reach"
 )
 
 // session has the data that the leader got from a broker's heartbeats. A new leader starts with new

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"weak"
 
-	"weir/testing/testseed"
+	"weir/internal/testkit/testseed"
 )
 
 func TestSortedMapAgainstMap(t *testing.T) {

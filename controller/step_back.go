@@ -6,7 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/tagged"
+	"weir/internal/report/tagged"
 	"weir/protocol"
 )
 

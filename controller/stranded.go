@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"weir/config"
-	"weir/internal/offline"
+	"weir/internal/report/offline"
 )
 
 // Stranded returns how many partitions have no leader for another reason than a broker that is

@@ -4,7 +4,7 @@ import (
 	"errors"
 	"time"
 
-	"weir/internal/steady"
+	"weir/internal/sys/steady"
 )
 
 // The library's probe timeout is fixed, and short so that a dead host is noticed early. Each probe of a

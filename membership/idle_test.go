@@ -11,7 +11,7 @@ import (
 
 	"github.com/hashicorp/serf/serf"
 
-	"weir/internal/testwait"
+	"weir/internal/testkit/testwait"
 )
 
 // withoutTimers leaves only the pings of news.go to carry gossip.

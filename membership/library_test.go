@@ -9,7 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"weir/internal/memnet"
+	"weir/internal/net/memnet"
 )
 
 // If one of these tests fails after an upgrade of Serf or memberlist, see decision 0030.

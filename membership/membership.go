@@ -19,7 +19,7 @@ import (
 	"github.com/hashicorp/memberlist"
 	"github.com/hashicorp/serf/serf"
 
-	"weir/internal/resolve"
+	"weir/internal/net/resolve"
 )
 
 // Member is a process of the cluster that Serf knows.

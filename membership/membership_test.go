@@ -12,7 +12,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"weir/internal/resolve"
+	"weir/internal/net/resolve"
 )
 
 // plain implements Streams without a handshake.

@@ -10,7 +10,7 @@ import (
 
 	"github.com/hashicorp/serf/serf"
 
-	"weir/internal/steady"
+	"weir/internal/sys/steady"
 )
 
 // Serf's gossip timer runs whether or not there is anything to tell, so it is as slow as the probes

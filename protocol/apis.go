@@ -53,7 +53,7 @@ func (a API) OldMin() int16 {
 	return 0
 }
 
-// APIs lists all API keys of Kafka 4.4, ordered by key. The table in broker/api lists those that
+// APIs lists all API keys of Kafka 4.4, ordered by key. The table in broker/internal/request/api lists those that
 // Weir serves.
 var APIs = []API{
 	{0, "Produce", 0, 13, OnBroker, PartitionLeader},

@@ -8,7 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/testing/testseed"
+	"weir/internal/testkit/testseed"
 )
 
 // everyResponse calls fn with a random response of each key and version, and its encoded body.

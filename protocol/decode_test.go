@@ -10,9 +10,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/testenv"
-	"weir/internal/testheap"
-	"weir/testing/testseed"
+	"weir/internal/testkit/testenv"
+	"weir/internal/testkit/testheap"
+	"weir/internal/testkit/testseed"
 )
 
 // everyVersion calls fn for each key and version, including those below the lowest supported

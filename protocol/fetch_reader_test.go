@@ -6,7 +6,7 @@ import (
 	"math/rand/v2"
 	"testing"
 
-	"weir/testing/testseed"
+	"weir/internal/testkit/testseed"
 )
 
 // TestReadFetchResponse decodes random responses that kmsg has encoded, and all their prefixes.

@@ -9,7 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/testing/testseed"
+	"weir/internal/testkit/testseed"
 )
 
 // ReadProduceStart returns the same fields as decoding the whole request, and AppendTo restores the

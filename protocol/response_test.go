@@ -9,7 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/testing/testseed"
+	"weir/internal/testkit/testseed"
 )
 
 // frameOf returns a response as kmsg encodes it.

@@ -9,7 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/testing/testseed"
+	"weir/internal/testkit/testseed"
 )
 
 // trickle is a Stream that never has more bytes than requested.

@@ -6,13 +6,13 @@ import "github.com/twmb/franz-go/pkg/kmsg"
 // own, and Kafka, its clients and earlier versions of Weir skip them. A number never changes, and
 // is unique within an API. Each has a row in PrivateTags for every API that carries it.
 const (
-	BalanceTag      = 10_000     // the state of balancing, and commands for it: see internal/balance
+	BalanceTag      = 10_000     // the state of balancing, and commands for it: see internal/report/balance
 	CompactedTag    = 10_000     // how far replicas have compacted: see SetCompacted
 	DiskUsageTag    = 10_002     // a controller.DiskUsage; empty in a response, where it asks for one
 	EmptySinceTag   = 10_000     // when a consumer group became empty
-	FindingsTag     = 10_001     // findings about groups and topics: see internal/findings
+	FindingsTag     = 10_001     // findings about groups and topics: see internal/report/findings
 	FollowerTag     = 10_001     // adapts replication to the link: see FollowerOptions
-	GroupHistoryTag = 10_000     // a group's rebalances: see internal/grouphistory
+	GroupHistoryTag = 10_000     // a group's rebalances: see internal/report/grouphistory
 	LogReportTag    = 10_000     // a controller.LogReport
 	LoopMarkTag     = 0x77656972 // the proxies that a request has passed
 	MirrorTag       = 10_000     // a status.Mirror; empty in a request, where it asks for one
@@ -20,9 +20,9 @@ const (
 	ReachTag        = 10_003     // a reach.Report; in a response, the ids of the brokers to confirm
 	RecoveryTag     = 10_004     // the ends of recovered partitions; in DescribeCluster, a LastRecovery
 	RegistryTag     = 10_005     // a RegistryReport; empty in a request, where it asks for one
-	ScrubTag        = 10_001     // starts a scrub, and reports damaged logs: see internal/scrub
+	ScrubTag        = 10_001     // starts a scrub, and reports damaged logs: see internal/report/scrub
 	SicknessTag     = 10_001     // a controller.Sickness
-	SurveyTag       = 10_000     // the health of all nodes: see broker/status
+	SurveyTag       = 10_000     // the health of all nodes: see internal/report/status
 	SurvivorTag     = 10_001     // marks a share group that had members during a reset
 )
 

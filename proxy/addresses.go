@@ -7,7 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/tagged"
+	"weir/internal/report/tagged"
 	"weir/protocol"
 )
 

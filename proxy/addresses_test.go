@@ -12,10 +12,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/testenv"
+	"weir/internal/testkit/testenv"
+	"weir/internal/testkit/testseed"
 	"weir/protocol"
-	"weir/proxy/apis"
-	"weir/testing/testseed"
+	"weir/proxy/internal/apis"
 )
 
 // places lists all response fields whose name suggests an address, and what the proxy does with

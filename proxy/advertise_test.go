@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"weir/internal/testport"
+	"weir/internal/testkit/testport"
 	"weir/security"
 	"weir/security/securitytest"
 )

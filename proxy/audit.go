@@ -4,8 +4,8 @@ import (
 	"errors"
 	"net"
 
-	"weir/internal/audit"
-	"weir/internal/socket"
+	"weir/internal/net/socket"
+	"weir/internal/report/audit"
 	"weir/protocol"
 	"weir/proxy/filter"
 	"weir/security"

@@ -6,11 +6,11 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/budget"
-	"weir/internal/buffer"
+	"weir/internal/sys/budget"
+	"weir/internal/sys/buffer"
 	"weir/protocol"
-	"weir/proxy/apis"
 	"weir/proxy/filter"
+	"weir/proxy/internal/apis"
 )
 
 // brokerCall is a request that a router sends to one broker, with its response.

@@ -11,7 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/handshake"
+	"weir/internal/net/handshake"
 	"weir/protocol"
 )
 

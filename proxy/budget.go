@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"time"
 
-	"weir/internal/budget"
+	"weir/internal/sys/budget"
 )
 
 // errBudget reports that a frame does not fit into the memory for large frames.

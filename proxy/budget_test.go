@@ -7,8 +7,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/budget"
-	"weir/internal/testwait"
+	"weir/internal/sys/budget"
+	"weir/internal/testkit/testwait"
 	"weir/protocol"
 	"weir/proxy/filter"
 )

@@ -9,8 +9,8 @@ import (
 	"strings"
 	"sync"
 
-	"weir/internal/handshake"
-	"weir/internal/socket"
+	"weir/internal/net/handshake"
+	"weir/internal/net/socket"
 )
 
 // ClientAddresses are the addresses that the clients of a cluster are told, as host:port. The port

@@ -11,7 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"weir/internal/repeats"
+	"weir/internal/text/repeats"
 	"weir/protocol"
 	"weir/proxy/filter"
 )

@@ -12,9 +12,9 @@ import (
 	"strconv"
 	"time"
 
-	"weir/internal/budget"
-	"weir/internal/socket"
-	"weir/internal/weburl"
+	"weir/internal/net/socket"
+	"weir/internal/sys/budget"
+	"weir/internal/text/weburl"
 	"weir/proxy/filter"
 	"weir/proxy/recording"
 	"weir/security"

@@ -13,8 +13,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/socket"
-	"weir/internal/syserr"
+	"weir/internal/net/socket"
+	"weir/internal/sys/syserr"
 	"weir/protocol"
 	"weir/proxy/filter"
 	"weir/proxy/recording"

@@ -6,7 +6,7 @@ import (
 	"net"
 	"sync"
 
-	"weir/internal/budget"
+	"weir/internal/sys/budget"
 )
 
 const (

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"net"
 
-	"weir/internal/socket"
+	"weir/internal/net/socket"
 	"weir/security/connect"
 )
 

@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/protocol"
-	"weir/proxy/apis"
+	"weir/proxy/internal/apis"
 )
 
 // unansweredError reports that a broker closed the connection before it had answered all requests.

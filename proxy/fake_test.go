@@ -16,7 +16,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/testwait"
+	"weir/internal/testkit/testwait"
 	"weir/protocol"
 	"weir/proxy/filter"
 )

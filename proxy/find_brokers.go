@@ -11,8 +11,8 @@ import (
 	"slices"
 	"time"
 
-	"weir/internal/handshake"
-	"weir/internal/syserr"
+	"weir/internal/net/handshake"
+	"weir/internal/sys/syserr"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )

@@ -4,7 +4,7 @@ import (
 	"net"
 	"slices"
 
-	"weir/internal/socket"
+	"weir/internal/net/socket"
 )
 
 // KnownBroker is a broker whose address at the proxy is known to clients.

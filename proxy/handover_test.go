@@ -8,7 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/testport"
+	"weir/internal/testkit/testport"
 	"weir/protocol"
 )
 

@@ -8,8 +8,8 @@ import (
 	"math"
 	"time"
 
-	"weir/internal/budget"
-	"weir/internal/buffer"
+	"weir/internal/sys/budget"
+	"weir/internal/sys/buffer"
 	"weir/protocol"
 	"weir/proxy/filter"
 )

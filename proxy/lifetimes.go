@@ -7,7 +7,7 @@ import (
 	"math/rand/v2"
 	"time"
 
-	"weir/internal/steady"
+	"weir/internal/sys/steady"
 )
 
 // errFinished ends a client connection between two requests, because the proxy wants that.

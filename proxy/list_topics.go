@@ -9,7 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/syserr"
+	"weir/internal/sys/syserr"
 	"weir/protocol/response"
 )
 

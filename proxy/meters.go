@@ -9,7 +9,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/collectors"
 
-	"weir/internal/budget"
+	"weir/internal/sys/budget"
 	"weir/protocol"
 )
 

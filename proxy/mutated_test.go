@@ -9,9 +9,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/testkit/testseed"
 	"weir/protocol"
 	"weir/proxy/filter"
-	"weir/testing/testseed"
 )
 
 // everything returns a filter that makes the proxy decode and encode every message.

@@ -10,8 +10,8 @@ import (
 	"sync"
 	"time"
 
-	"weir/internal/handshake"
-	"weir/internal/socket"
+	"weir/internal/net/handshake"
+	"weir/internal/net/socket"
 )
 
 const (

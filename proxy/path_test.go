@@ -18,10 +18,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/testenv"
+	"weir/internal/testkit/testenv"
+	"weir/internal/testkit/testseed"
 	"weir/protocol"
 	"weir/proxy/filter"
-	"weir/testing/testseed"
 )
 
 // echo answers Produce with the size of its records as base offset, InitProducerId with its timeout

@@ -8,8 +8,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/protocol"
-	"weir/proxy/apis"
 	"weir/proxy/filter"
+	"weir/proxy/internal/apis"
 )
 
 // routePlan describes how the router handles a request.

@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"sync"
 
-	"weir/proxy/ports"
+	"weir/proxy/internal/ports"
 )
 
 // BrokerPort says that clients reach a broker of a cluster at a port of the proxy.

@@ -16,10 +16,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/testenv"
-	"weir/internal/testport"
+	"weir/internal/testkit/testenv"
+	"weir/internal/testkit/testport"
+	"weir/internal/testkit/testseed"
 	"weir/protocol"
-	"weir/testing/testseed"
 )
 
 // portCluster is an upstream cluster with some brokers, which all listen at the address of a fake.

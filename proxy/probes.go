@@ -9,8 +9,8 @@ import (
 	"sync"
 	"time"
 
-	"weir/internal/handshake"
-	"weir/internal/syserr"
+	"weir/internal/net/handshake"
+	"weir/internal/sys/syserr"
 )
 
 // probeTTL is how long a probe's result is reused, so that frequent checks do not each open a connection.

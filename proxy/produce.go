@@ -5,7 +5,7 @@ import (
 	"errors"
 	"fmt"
 
-	"weir/internal/buffer"
+	"weir/internal/sys/buffer"
 	"weir/protocol"
 )
 

@@ -13,9 +13,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"weir/internal/audit"
-	"weir/internal/budget"
-	"weir/internal/socket"
+	"weir/internal/net/socket"
+	"weir/internal/report/audit"
+	"weir/internal/sys/budget"
 	"weir/proxy/filter"
 	"weir/security"
 )

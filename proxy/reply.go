@@ -8,9 +8,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/budget"
-	"weir/internal/buffer"
-	"weir/proxy/apis"
+	"weir/internal/sys/budget"
+	"weir/internal/sys/buffer"
+	"weir/proxy/internal/apis"
 )
 
 // reply is the future response to one request of a client.

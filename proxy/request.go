@@ -8,7 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/audit"
+	"weir/internal/report/audit"
 	"weir/protocol"
 	"weir/proxy/filter"
 )

@@ -9,7 +9,7 @@ import (
 
 	"weir/protocol"
 	"weir/protocol/response"
-	"weir/proxy/apis"
+	"weir/proxy/internal/apis"
 )
 
 // maxResponseBytes is the largest response that is forwarded. Kafka's clients accept no larger one.

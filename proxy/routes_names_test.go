@@ -10,10 +10,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/testkit/testseed"
 	"weir/protocol"
-	"weir/proxy/apis"
 	"weir/proxy/filter"
-	"weir/testing/testseed"
+	"weir/proxy/internal/apis"
 )
 
 // randomName returns a short name, so that names and prefixes often overlap.

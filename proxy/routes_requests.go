@@ -10,8 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/protocol"
-	"weir/proxy/apis"
 	"weir/proxy/filter"
+	"weir/proxy/internal/apis"
 )
 
 // crossing says how a request is refused that only one cluster can answer, but that names a topic

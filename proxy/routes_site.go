@@ -11,10 +11,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/handshake"
-	"weir/internal/steady"
+	"weir/internal/net/handshake"
+	"weir/internal/sys/steady"
 	"weir/protocol"
-	"weir/proxy/apis"
+	"weir/proxy/internal/apis"
 )
 
 const (

@@ -6,8 +6,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/protocol"
-	"weir/proxy/apis"
 	"weir/proxy/filter"
+	"weir/proxy/internal/apis"
 )
 
 // lastNamedTopics is the last version of Produce and Fetch whose messages contain topic names.

@@ -15,8 +15,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/broker/brokertest"
-	"weir/internal/testport"
-	"weir/internal/testwait"
+	"weir/internal/testkit/testport"
+	"weir/internal/testkit/testwait"
 	"weir/protocol"
 	"weir/proxy/filter"
 	"weir/proxy/filter/access"

@@ -7,7 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/steady"
+	"weir/internal/sys/steady"
 	"weir/protocol"
 )
 

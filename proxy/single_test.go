@@ -14,9 +14,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/testkit/testseed"
 	"weir/protocol"
 	"weir/proxy/filter"
-	"weir/testing/testseed"
 )
 
 // trio starts three brokers. Partition p of topic t is led by broker p%3+1. The last digit of a

@@ -9,9 +9,9 @@ import (
 	"syscall"
 	"time"
 
-	"weir/internal/buffer"
-	"weir/internal/socket"
-	"weir/internal/syserr"
+	"weir/internal/net/socket"
+	"weir/internal/sys/buffer"
+	"weir/internal/sys/syserr"
 	"weir/protocol"
 )
 

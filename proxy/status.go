@@ -7,7 +7,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
-	"weir/internal/httproute"
+	"weir/internal/net/httproute"
 )
 
 // Status returns the HTTP handler for monitoring. /metrics serves Prometheus metrics. /healthz

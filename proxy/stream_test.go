@@ -10,8 +10,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/testkit/testseed"
 	"weir/protocol"
-	"weir/testing/testseed"
 )
 
 // long returns a Produce request that does not arrive in one piece.

@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"weir/internal/handshake"
+	"weir/internal/net/handshake"
 )
 
 // Switching moves the clients of a cluster to its Standby. The steps are up to the caller:

@@ -10,8 +10,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/testport"
-	"weir/internal/testwait"
+	"weir/internal/testkit/testport"
+	"weir/internal/testkit/testwait"
 	"weir/protocol"
 	"weir/security"
 	"weir/security/securitytest"

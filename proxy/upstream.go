@@ -10,8 +10,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/handshake"
-	"weir/internal/socket"
+	"weir/internal/net/handshake"
+	"weir/internal/net/socket"
 	"weir/protocol"
 	"weir/protocol/response"
 	"weir/security"

@@ -9,7 +9,7 @@ import (
 	"golang.org/x/text/cases"
 	"golang.org/x/text/language"
 
-	"weir/internal/lazyregexp"
+	"weir/internal/text/lazyregexp"
 )
 
 // The forms of ssl.principal.mapping.rules

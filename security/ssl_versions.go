@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"strings"
 
-	"weir/internal/lazyregexp"
+	"weir/internal/text/lazyregexp"
 )
 
 // versions are the protocols and cipher suites that a connection may use.

@@ -5,7 +5,7 @@ import (
 	"io"
 	"slices"
 
-	"weir/internal/syserr"
+	"weir/internal/sys/syserr"
 )
 
 // A few unreadable sectors in an otherwise readable segment are damage, not a failed disk. They are

@@ -4,7 +4,7 @@ import (
 	"encoding/binary"
 	"fmt"
 
-	"weir/internal/buffer"
+	"weir/internal/sys/buffer"
 	"weir/protocol/record"
 )
 

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/cputime"
+	"weir/internal/sys/cputime"
 	"weir/protocol/record"
 	"weir/wal/vfs"
 )

@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"weir/internal/direntry"
+	"weir/internal/sys/direntry"
 	"weir/wal/vfs"
 )
 

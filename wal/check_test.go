@@ -14,9 +14,9 @@ import (
 	"syscall"
 	"testing"
 
-	"weir/internal/testenv"
+	"weir/internal/testkit/testenv"
+	"weir/internal/testkit/testseed"
 	"weir/protocol/record"
-	"weir/testing/testseed"
 	"weir/wal/vfs"
 )
 

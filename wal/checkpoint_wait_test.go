@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/testwait"
+	"weir/internal/testkit/testwait"
 )
 
 // A hint is saved when Checkpoint returns, also if a concurrent call has taken the log.

@@ -7,7 +7,7 @@ import (
 	"math"
 	"slices"
 
-	"weir/internal/buffer"
+	"weir/internal/sys/buffer"
 	"weir/protocol/record"
 )
 

@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"testing"
 
-	"weir/internal/testenv"
+	"weir/internal/testkit/testenv"
 	"weir/protocol/record"
 )
 

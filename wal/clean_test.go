@@ -15,9 +15,9 @@ import (
 
 	tidwall "github.com/tidwall/wal"
 
-	"weir/internal/testenv"
+	"weir/internal/testkit/testenv"
+	"weir/internal/testkit/testseed"
 	"weir/protocol/record"
-	"weir/testing/testseed"
 )
 
 // kv is a record. An empty value is a tombstone.

@@ -4,7 +4,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"weir/internal/budget"
+	"weir/internal/sys/budget"
 )
 
 // clockCache limits the total cost of open items, such as files, with the second-chance algorithm.

@@ -7,7 +7,7 @@ import (
 	"math"
 	"slices"
 
-	"weir/internal/syserr"
+	"weir/internal/sys/syserr"
 )
 
 // Invariants for records that were durable and can no longer be read:

@@ -15,9 +15,9 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/testenv"
+	"weir/internal/testkit/testenv"
+	"weir/internal/testkit/testseed"
 	"weir/protocol/record"
-	"weir/testing/testseed"
 	"weir/wal/vfs"
 )
 

@@ -13,9 +13,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"weir/internal/budget"
-	"weir/internal/direntry"
-	"weir/internal/syserr"
+	"weir/internal/sys/budget"
+	"weir/internal/sys/direntry"
+	"weir/internal/sys/syserr"
 	"weir/wal/vfs"
 )
 

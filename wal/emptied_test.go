@@ -13,8 +13,8 @@ import (
 	"strings"
 	"testing"
 
+	"weir/internal/testkit/testseed"
 	"weir/protocol/record"
-	"weir/testing/testseed"
 )
 
 // The timestamps in writeEmptied. Remaining records are old, and records that compaction removes

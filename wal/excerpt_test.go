@@ -7,8 +7,8 @@ import (
 	"os"
 	"testing"
 
+	"weir/internal/testkit/testseed"
 	"weir/protocol/record"
-	"weir/testing/testseed"
 )
 
 // allowance is a record.Allowance of so many bytes.

@@ -6,7 +6,7 @@ import (
 	"os"
 	"slices"
 
-	"weir/internal/syserr"
+	"weir/internal/sys/syserr"
 	"weir/wal/vfs"
 )
 

@@ -9,7 +9,7 @@ import (
 
 	tidwall "github.com/tidwall/wal"
 
-	"weir/internal/buffer"
+	"weir/internal/sys/buffer"
 	"weir/wal/vfs"
 )
 

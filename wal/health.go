@@ -7,8 +7,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"weir/internal/direntry"
-	"weir/internal/syserr"
+	"weir/internal/sys/direntry"
+	"weir/internal/sys/syserr"
 )
 
 const (

@@ -5,7 +5,7 @@ import (
 	"io"
 	"slices"
 
-	"weir/internal/buffer"
+	"weir/internal/sys/buffer"
 	"weir/wal/vfs"
 )
 

@@ -5,7 +5,7 @@ package wal
 import (
 	"golang.org/x/sys/unix"
 
-	"weir/internal/syserr"
+	"weir/internal/sys/syserr"
 )
 
 // markSparse does nothing, because every file can have holes.

@@ -6,7 +6,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"weir/testing/testseed"
+	"weir/internal/testkit/testseed"
 	"weir/wal/vfs"
 )
 

@@ -14,7 +14,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"weir/internal/direntry"
+	"weir/internal/sys/direntry"
 	"weir/wal/vfs"
 )
 

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"weir/internal/direntry"
-	"weir/internal/syserr"
+	"weir/internal/sys/direntry"
+	"weir/internal/sys/syserr"
 	"weir/wal/vfs"
 )
 

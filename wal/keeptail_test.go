@@ -10,8 +10,8 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/syserr"
-	"weir/internal/testenv"
+	"weir/internal/sys/syserr"
+	"weir/internal/testkit/testenv"
 	"weir/wal/vfs"
 )
 

@@ -9,8 +9,8 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"weir/internal/descriptor"
-	"weir/internal/nodehealth"
+	"weir/internal/report/nodehealth"
+	"weir/internal/sys/descriptor"
 	"weir/protocol/record"
 	"weir/wal/vfs"
 )

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"weir/internal/testenv"
+	"weir/internal/testkit/testenv"
 	"weir/protocol/record"
 	"weir/wal/vfs"
 )

@@ -7,8 +7,8 @@ import (
 	"log/slog"
 	"time"
 
-	"weir/internal/budget"
-	"weir/internal/nodehealth"
+	"weir/internal/report/nodehealth"
+	"weir/internal/sys/budget"
 	"weir/wal/vfs"
 )
 

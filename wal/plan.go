@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"weir/internal/buffer"
+	"weir/internal/sys/buffer"
 	"weir/protocol/record"
 	"weir/wal/vfs"
 )

@@ -15,7 +15,7 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/testenv"
+	"weir/internal/testkit/testenv"
 	"weir/protocol/record"
 	"weir/wal/vfs"
 )

@@ -12,8 +12,8 @@ import (
 	"strings"
 	"testing"
 
-	"weir/internal/testenv"
-	"weir/testing/testseed"
+	"weir/internal/testkit/testenv"
+	"weir/internal/testkit/testseed"
 	"weir/wal/vfs"
 	"weir/wal/vfs/vfstest"
 )

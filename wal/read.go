@@ -8,8 +8,8 @@ import (
 	"sort"
 	"sync"
 
-	"weir/internal/buffer"
-	"weir/internal/syserr"
+	"weir/internal/sys/buffer"
+	"weir/internal/sys/syserr"
 	"weir/protocol/record"
 )
 

@@ -14,8 +14,8 @@ import (
 
 	tidwall "github.com/tidwall/wal"
 
+	"weir/internal/testkit/testseed"
 	"weir/protocol/record"
-	"weir/testing/testseed"
 	"weir/wal/vfs"
 )
 

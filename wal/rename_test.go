@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"weir/testing/testseed"
+	"weir/internal/testkit/testseed"
 	"weir/wal/vfs"
 )
 

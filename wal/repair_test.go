@@ -15,10 +15,10 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/testenv"
-	"weir/internal/testwait"
+	"weir/internal/testkit/testenv"
+	"weir/internal/testkit/testseed"
+	"weir/internal/testkit/testwait"
 	"weir/protocol/record"
-	"weir/testing/testseed"
 	"weir/wal/vfs"
 )
 

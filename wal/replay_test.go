@@ -11,8 +11,8 @@ import (
 	"slices"
 	"testing"
 
+	"weir/internal/testkit/testseed"
 	"weir/protocol/record"
-	"weir/testing/testseed"
 	"weir/wal/vfs"
 )
 

@@ -7,7 +7,7 @@ import (
 	"io"
 	"math"
 
-	"weir/internal/buffer"
+	"weir/internal/sys/buffer"
 	"weir/protocol/record"
 )
 

@@ -5,8 +5,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"weir/internal/budget"
-	"weir/internal/descriptor"
+	"weir/internal/sys/budget"
+	"weir/internal/sys/descriptor"
 )
 
 // cacheShare divides a pool among the caches of all directories that use it.

@@ -9,9 +9,9 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/budget"
-	"weir/internal/descriptor"
-	"weir/internal/testwait"
+	"weir/internal/sys/budget"
+	"weir/internal/sys/descriptor"
+	"weir/internal/testkit/testwait"
 	"weir/wal/vfs"
 )
 

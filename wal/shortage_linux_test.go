@@ -11,7 +11,7 @@ import (
 	"syscall"
 	"testing"
 
-	"weir/testing/testseed"
+	"weir/internal/testkit/testseed"
 	"weir/wal/vfs"
 	"weir/wal/vfs/vfstest"
 )

@@ -7,7 +7,7 @@ import (
 	"os"
 	"slices"
 
-	"weir/internal/descriptor"
+	"weir/internal/sys/descriptor"
 	"weir/wal/vfs"
 )
 

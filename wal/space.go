@@ -5,8 +5,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"weir/internal/repeats"
-	"weir/internal/syserr"
+	"weir/internal/sys/syserr"
+	"weir/internal/text/repeats"
 )
 
 const (

@@ -13,10 +13,10 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/syserr"
-	"weir/internal/testwait"
+	"weir/internal/sys/syserr"
+	"weir/internal/testkit/testseed"
+	"weir/internal/testkit/testwait"
 	"weir/protocol/record"
-	"weir/testing/testseed"
 	"weir/wal/vfs"
 )
 

@@ -11,8 +11,8 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"weir/internal/testkit/testseed"
 	"weir/protocol/record"
-	"weir/testing/testseed"
 	"weir/wal/vfs"
 )
 

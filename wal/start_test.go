@@ -9,7 +9,7 @@ import (
 	"syscall"
 	"testing"
 
-	"weir/testing/testseed"
+	"weir/internal/testkit/testseed"
 	"weir/wal/vfs"
 )
 

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 
-	"weir/internal/direntry"
+	"weir/internal/sys/direntry"
 	"weir/wal/vfs"
 )
 

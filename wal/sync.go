@@ -7,8 +7,8 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"weir/internal/descriptor"
-	"weir/internal/nodehealth"
+	"weir/internal/report/nodehealth"
+	"weir/internal/sys/descriptor"
 )
 
 // flusher makes a log durable. It implements group commit, seals files, and keeps the log's state

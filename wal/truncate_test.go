@@ -12,8 +12,8 @@ import (
 	"syscall"
 	"testing"
 
+	"weir/internal/testkit/testseed"
 	"weir/protocol/record"
-	"weir/testing/testseed"
 	"weir/wal/vfs"
 )
 

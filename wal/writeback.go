@@ -3,7 +3,7 @@ package wal
 import (
 	"time"
 
-	"weir/internal/nodehealth"
+	"weir/internal/report/nodehealth"
 )
 
 // A sync queues all unsynced data of a file at the disk. The file system's own reads and writes then

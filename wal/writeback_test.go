@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/testwait"
+	"weir/internal/testkit/testwait"
 	"weir/wal/vfs"
 )
 

@@ -17,7 +17,7 @@ import (
 
 	"weir/broker"
 	"weir/config"
-	"weir/internal/testenv"
+	"weir/internal/testkit/testenv"
 )
 
 // fill writes n records to each partition of a topic.

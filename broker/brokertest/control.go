@@ -8,8 +8,8 @@ import (
 	"testing"
 
 	"weir/broker/control"
+	"weir/broker/control/controlcodec"
 	"weir/broker/fault"
-	"weir/client/controlcodec"
 )
 
 // The types of the control API, which docs/control.md describes.

@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/broker/fault"
-	"weir/internal/testwait"
+	"weir/internal/testkit/testwait"
 	"weir/protocol"
 	batch "weir/protocol/record"
 )

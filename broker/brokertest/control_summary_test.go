@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"weir/broker/brokertest"
-	"weir/internal/testwait"
+	"weir/internal/testkit/testwait"
 )
 
 func wantSummary(t *testing.T, kafka *brokertest.Controller, parts ...string) string {

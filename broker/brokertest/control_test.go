@@ -20,7 +20,7 @@ import (
 
 	"weir/broker/brokertest"
 	"weir/broker/control"
-	"weir/internal/testwait"
+	"weir/internal/testkit/testwait"
 )
 
 func wantError(t *testing.T, err error, want string) {

@@ -9,7 +9,7 @@ import (
 
 	"weir/broker/brokertest"
 	"weir/broker/control"
-	"weir/internal/testwait"
+	"weir/internal/testkit/testwait"
 )
 
 // slowConsumer subscribes to orders and more topics, and does not refresh its metadata by itself.

@@ -15,9 +15,9 @@ import (
 
 	"weir/broker/brokertest"
 	"weir/client"
-	"weir/internal/findings"
-	"weir/internal/partitioner"
-	"weir/internal/testwait"
+	"weir/internal/report/findings"
+	"weir/internal/report/partitioner"
+	"weir/internal/testkit/testwait"
 )
 
 // awaitOfGroup waits until a finding or fact about the group billing matches a pattern, or none does.

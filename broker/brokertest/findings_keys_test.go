@@ -7,8 +7,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"weir/broker/brokertest"
-	"weir/internal/findings"
-	"weir/internal/partitioner"
+	"weir/internal/report/findings"
+	"weir/internal/report/partitioner"
 )
 
 func TestRecordsWrittenByHandDoNotBlameTheApplication(t *testing.T) {

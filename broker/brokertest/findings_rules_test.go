@@ -16,9 +16,9 @@ import (
 
 	"weir/broker/brokertest"
 	"weir/client"
-	"weir/internal/findings"
-	"weir/internal/partitioner"
-	"weir/internal/testwait"
+	"weir/internal/report/findings"
+	"weir/internal/report/partitioner"
+	"weir/internal/testkit/testwait"
 )
 
 // findingsView reads findings as the commands do.

@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"weir/broker"
-	"weir/internal/testwait"
+	"weir/internal/testkit/testwait"
 )
 
 func TestFixturesAreReplicated(t *testing.T) {

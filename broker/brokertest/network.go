@@ -13,7 +13,7 @@ import (
 	"weir/broker"
 	"weir/broker/control"
 	"weir/config"
-	"weir/internal/memnet"
+	"weir/internal/net/memnet"
 )
 
 // drainTime is the virtual time in which the goroutines of closed brokers and clients end. Raft and

@@ -15,8 +15,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/broker"
-	"weir/internal/memnet"
-	"weir/internal/testenv"
+	"weir/internal/net/memnet"
+	"weir/internal/testkit/testenv"
 	"weir/proxy"
 )
 

@@ -11,7 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"weir/internal/testwait"
+	"weir/internal/testkit/testwait"
 )
 
 func TestQuickOpts(t *testing.T) {

@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"weir/broker"
-	"weir/internal/testwait"
+	"weir/internal/testkit/testwait"
 )
 
 // Any broker of a cluster resets all of them. The topics have replicas and the groups have

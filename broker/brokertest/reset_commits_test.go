@@ -7,7 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"weir/internal/testwait"
+	"weir/internal/testkit/testwait"
 )
 
 func TestDroppedCommitIsAFact(t *testing.T) {

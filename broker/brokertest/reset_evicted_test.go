@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"weir/broker"
-	"weir/internal/testwait"
+	"weir/internal/testkit/testwait"
 )
 
 // Dropping a stale commit must not hide from a member that the reset has removed it.

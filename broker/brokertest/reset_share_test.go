@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/broker"
-	"weir/internal/testwait"
+	"weir/internal/testkit/testwait"
 	"weir/protocol"
 )
 

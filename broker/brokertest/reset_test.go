@@ -14,7 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/broker"
-	"weir/internal/testwait"
+	"weir/internal/testkit/testwait"
 )
 
 // folder writes the files of a folder of fixtures. They alternate with their names.

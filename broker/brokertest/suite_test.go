@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/broker"
-	"weir/internal/testenv"
+	"weir/internal/testkit/testenv"
 )
 
 // A suite of tests that share names of topics and groups passes with one broker and a reset between

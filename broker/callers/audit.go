@@ -4,7 +4,7 @@ import (
 	"context"
 	"log/slog"
 
-	"weir/internal/audit"
+	"weir/internal/report/audit"
 )
 
 // NewAudit returns the audit log of the HTTP ports. It outlasts the broker's runs, and obeys the

@@ -9,16 +9,16 @@ import (
 	"sync/atomic"
 	"time"
 
-	"weir/broker/api"
 	"weir/broker/internal/node"
-	"weir/broker/login"
+	"weir/broker/internal/request/api"
+	"weir/broker/internal/request/login"
 	"weir/config"
 	"weir/controller"
 	"weir/security"
 	"weir/security/acl"
 	"weir/security/connect"
 	"weir/security/sasl"
-	"weir/web"
+	"weir/security/web"
 )
 
 // Authenticator implements web.Authenticator with the users, principal mapping and validators of a broker.

@@ -18,10 +18,10 @@ import (
 
 	"weir/broker"
 	"weir/broker/internal/node"
-	"weir/broker/login"
-	"weir/internal/testwait"
+	"weir/broker/internal/request/login"
+	"weir/internal/testkit/testwait"
 	"weir/security/securitytest"
-	"weir/web"
+	"weir/security/web"
 )
 
 // No test connects to these addresses; callers only claim them.

@@ -10,11 +10,11 @@ import (
 	"time"
 
 	"weir/broker/internal/node"
-	"weir/broker/login"
+	"weir/broker/internal/request/login"
 	"weir/controller"
-	"weir/internal/handshake"
-	"weir/internal/syserr"
-	"weir/web"
+	"weir/internal/net/handshake"
+	"weir/internal/sys/syserr"
+	"weir/security/web"
 )
 
 const dialTimeout = 10 * time.Second

@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 
 	"weir/broker/internal/node"
-	"weir/web"
+	"weir/security/web"
 )
 
 const perAddress = "max.connections.per.ip"

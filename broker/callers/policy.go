@@ -9,7 +9,7 @@ import (
 	"weir/config"
 	"weir/security"
 	"weir/security/sasl"
-	"weir/web"
+	"weir/security/web"
 )
 
 // ListenerNames is the config that overrides which listeners the HTTP ports follow.

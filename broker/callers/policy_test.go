@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"weir/config"
-	"weir/web"
+	"weir/security/web"
 )
 
 func resolve(t *testing.T, sets ...string) *config.Static {

@@ -9,10 +9,10 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"weir/internal/httpmemory"
-	"weir/internal/recordjson"
-	"weir/registry/remote"
-	"weir/registry/schema"
+	"weir/internal/net/httpmemory"
+	"weir/schema"
+	"weir/schema/recordjson"
+	"weir/schema/remote"
 )
 
 // Codec converts the records of one operation between JSON and bytes.

@@ -12,11 +12,11 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/broker/api"
 	"weir/broker/fault"
+	"weir/broker/internal/request/api"
 	"weir/controller"
-	"weir/internal/httpmemory"
-	"weir/internal/steady"
+	"weir/internal/net/httpmemory"
+	"weir/internal/sys/steady"
 	"weir/protocol"
 )
 

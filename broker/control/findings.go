@@ -7,9 +7,9 @@ import (
 	"slices"
 	"time"
 
-	"weir/broker/api"
+	"weir/broker/internal/request/api"
 	"weir/controller"
-	"weir/internal/findings"
+	"weir/internal/report/findings"
 )
 
 // Finding is a mistake of a client that the brokers have seen. See docs/troubleshooting.md.

@@ -6,9 +6,9 @@ import (
 	"slices"
 	"time"
 
-	"weir/broker/api"
-	"weir/broker/observer"
-	"weir/internal/findings"
+	"weir/broker/internal/request/api"
+	"weir/broker/internal/request/observer"
+	"weir/internal/report/findings"
 )
 
 const (

@@ -8,7 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/broker/api"
+	"weir/broker/internal/request/api"
 	"weir/protocol"
 )
 

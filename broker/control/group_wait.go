@@ -6,8 +6,8 @@ import (
 	"net/http"
 	"slices"
 
-	"weir/broker/api"
 	"weir/broker/fault"
+	"weir/broker/internal/request/api"
 )
 
 // WaitPositions waits until a group has at least so many members, and will deliver all records that are

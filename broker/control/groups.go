@@ -4,9 +4,9 @@ import (
 	"context"
 	"fmt"
 
-	"weir/broker/api"
-	"weir/coordinator"
-	"weir/coordinator/group"
+	"weir/broker/internal/coordinator"
+	"weir/broker/internal/coordinator/group"
+	"weir/broker/internal/request/api"
 )
 
 // Describe returns the members of a group, and its progress in each partition.

@@ -14,8 +14,8 @@ import (
 	"time"
 
 	"weir/broker/fault"
-	"weir/internal/httpmemory"
-	"weir/internal/recordjson"
+	"weir/internal/net/httpmemory"
+	"weir/schema/recordjson"
 )
 
 // Prefix is the beginning of the API's path, which the secret follows.

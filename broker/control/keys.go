@@ -4,8 +4,8 @@ import (
 	"context"
 	"slices"
 
-	"weir/internal/httpmemory"
-	"weir/internal/partitioner"
+	"weir/internal/net/httpmemory"
+	"weir/internal/report/partitioner"
 	"weir/protocol/record"
 )
 

@@ -10,8 +10,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/broker/api"
-	"weir/internal/httpmemory"
+	"weir/broker/internal/request/api"
+	"weir/internal/net/httpmemory"
 	"weir/protocol"
 	"weir/protocol/record"
 )

@@ -11,7 +11,7 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"weir/broker/api"
+	"weir/broker/internal/request/api"
 	"weir/protocol/record"
 )
 

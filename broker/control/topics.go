@@ -9,8 +9,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/broker/api"
-	"weir/broker/partition"
+	"weir/broker/internal/replication/partition"
+	"weir/broker/internal/request/api"
 	"weir/controller"
 	"weir/protocol"
 )

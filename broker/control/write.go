@@ -7,8 +7,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/broker/api"
-	"weir/internal/partitioner"
+	"weir/broker/internal/request/api"
+	"weir/internal/report/partitioner"
 	"weir/protocol"
 	"weir/protocol/record"
 )

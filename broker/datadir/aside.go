@@ -11,10 +11,10 @@ import (
 	"strings"
 	"time"
 
-	"weir/broker/internal/lineage"
+	"weir/broker/internal/cluster/lineage"
 	"weir/config"
 	"weir/controller"
-	"weir/internal/direntry"
+	"weir/internal/sys/direntry"
 	"weir/wal/vfs"
 )
 

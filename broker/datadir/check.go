@@ -6,7 +6,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"weir/internal/syserr"
+	"weir/internal/sys/syserr"
 	"weir/protocol"
 	"weir/wal/vfs"
 )

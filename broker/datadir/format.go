@@ -9,8 +9,8 @@ import (
 	"path/filepath"
 
 	"weir/config"
-	"weir/internal/direntry"
-	"weir/internal/remedy"
+	"weir/internal/sys/direntry"
+	"weir/internal/text/remedy"
 	"weir/protocol"
 	"weir/wal/vfs"
 )

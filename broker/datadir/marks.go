@@ -10,7 +10,7 @@ import (
 	"slices"
 
 	"weir/controller"
-	"weir/internal/direntry"
+	"weir/internal/sys/direntry"
 	"weir/wal/vfs"
 )
 

@@ -7,11 +7,11 @@ import (
 	"path/filepath"
 	"strconv"
 
-	"weir/broker/internal/lineage"
+	"weir/broker/internal/cluster/lineage"
 	"weir/config"
 	"weir/controller"
-	"weir/internal/direntry"
-	"weir/internal/remedy"
+	"weir/internal/sys/direntry"
+	"weir/internal/text/remedy"
 	"weir/protocol"
 	"weir/wal/vfs"
 )

@@ -5,7 +5,7 @@ import (
 	"io/fs"
 	"path/filepath"
 
-	"weir/internal/direntry"
+	"weir/internal/sys/direntry"
 )
 
 // resetName is a file in the metadata directory that exists while a reset is in progress. If it

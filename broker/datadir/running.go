@@ -5,8 +5,8 @@ import (
 	"errors"
 	"path/filepath"
 
-	"weir/broker/partition"
-	"weir/internal/direntry"
+	"weir/broker/internal/replication/partition"
+	"weir/internal/sys/direntry"
 	"weir/protocol"
 	"weir/wal/vfs"
 )

@@ -9,7 +9,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"weir/broker/partition"
+	"weir/broker/internal/replication/partition"
 	"weir/protocol"
 	"weir/wal/vfs"
 )

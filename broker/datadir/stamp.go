@@ -8,9 +8,9 @@ import (
 	"strings"
 	"time"
 
-	"weir/broker/internal/lineage"
+	"weir/broker/internal/cluster/lineage"
 	"weir/controller"
-	"weir/internal/remedy"
+	"weir/internal/text/remedy"
 	"weir/wal/vfs"
 )
 

@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"weir/broker/internal/lineage"
+	"weir/broker/internal/cluster/lineage"
 	"weir/config"
 	"weir/controller"
 	"weir/protocol"

@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 	"time"
 
-	"weir/internal/direntry"
+	"weir/internal/sys/direntry"
 	"weir/wal/vfs"
 )
 

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"sync"
 
-	"weir/internal/findings"
+	"weir/internal/report/findings"
 )
 
 // maxClients limits the clients that Clients remembers.

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"weir/internal/findings"
+	"weir/internal/report/findings"
 )
 
 // librdkafka and franz-go omit missing topics from their JoinGroup. Only a Metadata request, which names

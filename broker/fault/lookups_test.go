@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/findings"
+	"weir/internal/report/findings"
 )
 
 // The member has joined billing with orders, after a lookup of orders and the missing payments.

@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"weir/internal/lazyregexp"
+	"weir/internal/text/lazyregexp"
 )
 
 // registryRoute matches Spec.Registry: an optional method, and the beginning of a path.

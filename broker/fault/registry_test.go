@@ -12,7 +12,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/testwait"
+	"weir/internal/testkit/testwait"
 )
 
 // testRegistry counts the requests that reach it.

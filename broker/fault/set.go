@@ -9,7 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/partitioner"
+	"weir/internal/report/partitioner"
 )
 
 // Limits of a Set.

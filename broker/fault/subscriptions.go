@@ -9,7 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"weir/internal/findings"
+	"weir/internal/report/findings"
 )
 
 // maxSubscribers limits the consumers that Subscriptions remembers. Beyond it, those that are gone are

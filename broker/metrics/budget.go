@@ -1,6 +1,6 @@
 package metrics
 
-import "weir/internal/budget"
+import "weir/internal/sys/budget"
 
 // budgetFamilies are the metrics of the memory and descriptor budgets.
 var budgetFamilies = []Family{

@@ -9,8 +9,8 @@
 //
 // To add a metric, add a Family to weir.go, which lists Weir's metrics, or to kafka.go, which lists
 // the metrics with Kafka's names. If Snapshot lacks the value, add a field, and set it in the
-// Measure of the package that knows the value (broker/server, broker/replica or
-// broker/coordinators), or in WriteMetrics in broker/internal/node/metrics.go. Then update
+// Measure of the package that knows the value (broker/internal/request/server, broker/internal/replication/replica or
+// broker/internal/request/coordinators), or in WriteMetrics in broker/internal/node/metrics.go. Then update
 // docs/metrics.md:
 //
 //	go test ./broker/metrics -run TestDocs -rewrite

@@ -1,6 +1,6 @@
 package metrics
 
-import "weir/internal/findings"
+import "weir/internal/report/findings"
 
 var weirFindings = []Family{
 	{"weir_findings", "gauge", "name, severity",

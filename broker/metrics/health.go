@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strconv"
 
-	"weir/internal/nodehealth"
+	"weir/internal/report/nodehealth"
 )
 
 // Follower is a follower of a partition that this broker leads.

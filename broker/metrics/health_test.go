@@ -12,8 +12,8 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"weir/controller"
-	"weir/internal/memuse"
-	"weir/internal/nodehealth"
+	"weir/internal/report/nodehealth"
+	"weir/internal/sys/memuse"
 )
 
 func TestHealthMetrics(t *testing.T) {

@@ -17,7 +17,7 @@ import (
 	"unicode/utf8"
 
 	"weir/controller"
-	"weir/testing/testseed"
+	"weir/internal/testkit/testseed"
 )
 
 var rewrite = flag.Bool("rewrite", false, "write the tables of docs/metrics.md instead of checking them")

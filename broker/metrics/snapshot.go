@@ -7,10 +7,10 @@ import (
 	"time"
 
 	"weir/controller"
-	"weir/internal/budget"
-	"weir/internal/findings"
-	"weir/internal/nodehealth"
-	"weir/internal/reach"
+	"weir/internal/report/findings"
+	"weir/internal/report/nodehealth"
+	"weir/internal/report/reach"
+	"weir/internal/sys/budget"
 )
 
 // Snapshot is the state of a broker during a scrape.

@@ -7,8 +7,8 @@ import (
 	"strconv"
 	"strings"
 
-	"weir/internal/cputime"
-	"weir/internal/memuse"
+	"weir/internal/sys/cputime"
+	"weir/internal/sys/memuse"
 )
 
 // System has data about the process from the Go runtime and the operating system.

@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"weir/internal/weburl"
+	"weir/internal/text/weburl"
 )
 
 // Exporter sends spans in the background. A nil Exporter creates no spans. It is safe for

@@ -15,7 +15,7 @@ import (
 
 	"google.golang.org/protobuf/encoding/protowire"
 
-	"weir/internal/weburl"
+	"weir/internal/text/weburl"
 )
 
 // If the collector cannot accept a message now, the message is sent again a few times. Each pause

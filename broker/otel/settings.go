@@ -16,7 +16,7 @@ import (
 
 	common "go.opentelemetry.io/proto/otlp/common/v1"
 
-	"weir/internal/weburl"
+	"weir/internal/text/weburl"
 )
 
 // settings has the values of the environment variables.

@@ -7,7 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/testwait"
+	"weir/internal/testkit/testwait"
 )
 
 func TestText(t *testing.T) {

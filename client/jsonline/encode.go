@@ -10,8 +10,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"weir/internal/recordjson"
-	"weir/registry/records"
+	"weir/schema/recordjson"
+	"weir/schema/records"
 )
 
 // Choice is how the user wants all keys or all values encoded.

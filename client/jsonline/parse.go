@@ -11,8 +11,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"weir/internal/recordjson"
-	"weir/registry/records"
+	"weir/schema/recordjson"
+	"weir/schema/records"
 )
 
 // Parser converts the values of a recordjson.Splitter to records for a producer. It ignores their

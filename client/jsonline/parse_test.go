@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"weir/registry/records"
+	"weir/schema/records"
 )
 
 func TestWarnsOnce(t *testing.T) {

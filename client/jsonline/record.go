@@ -10,9 +10,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"weir/internal/recordjson"
-	"weir/internal/serializer"
-	"weir/registry/records"
+	"weir/schema/recordjson"
+	"weir/schema/records"
+	"weir/schema/serializer"
 )
 
 // message is the JSON form of a record. Keys and values that are not text are in the fields that

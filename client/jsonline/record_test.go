@@ -10,7 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"weir/internal/recordjson"
+	"weir/schema/recordjson"
 )
 
 func parse(line []byte, r *kgo.Record) error {

@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"weir/client"
-	"weir/internal/balance"
+	"weir/internal/report/balance"
 )
 
 // badDir is a log directory that is full or offline.

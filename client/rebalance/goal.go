@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"weir/client"
-	"weir/internal/balance"
+	"weir/internal/report/balance"
 )
 
 // Goal is what a user asks for. The zero value balances the whole cluster.

@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"weir/client"
-	"weir/internal/balance"
+	"weir/internal/report/balance"
 )
 
 // Imbalance is what the commands would change in a cluster.

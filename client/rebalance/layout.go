@@ -12,9 +12,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/client"
-	"weir/internal/balance"
-	"weir/internal/permits"
-	"weir/internal/reach"
+	"weir/internal/report/balance"
+	"weir/internal/report/permits"
+	"weir/internal/report/reach"
 	"weir/protocol"
 )
 

@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"weir/client"
-	"weir/internal/balance"
+	"weir/internal/report/balance"
 )
 
 const offsets = "__consumer_offsets"

@@ -10,8 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/client"
-	"weir/internal/cmdline"
-	"weir/internal/permits"
+	"weir/internal/report/permits"
+	"weir/internal/text/cmdline"
 )
 
 // minISROf returns min.insync.replicas of the topics for which it can be read, and the first error.

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"weir/client"
-	"weir/internal/steady"
+	"weir/internal/sys/steady"
 )
 
 // Progress is the state of a run.

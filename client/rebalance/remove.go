@@ -9,9 +9,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/broker/status"
 	"weir/client"
-	"weir/internal/balance"
+	"weir/internal/report/balance"
+	"weir/internal/report/status"
 	"weir/protocol"
 )
 

@@ -3,7 +3,7 @@ package rebalance
 import (
 	"testing"
 
-	"weir/internal/balance"
+	"weir/internal/report/balance"
 )
 
 // A drain that is left with replicas that the user cannot see must not be awaited forever.

@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"weir/client"
-	"weir/internal/balance"
+	"weir/internal/report/balance"
 	"weir/protocol"
 )
 

@@ -12,7 +12,7 @@ import (
 
 	"weir/broker/brokertest"
 	"weir/client"
-	"weir/internal/testwait"
+	"weir/internal/testkit/testwait"
 )
 
 func TestLostResponses(t *testing.T) {

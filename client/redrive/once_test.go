@@ -18,8 +18,8 @@ import (
 	"weir/broker/brokertest"
 	"weir/client"
 	"weir/client/where"
-	"weir/internal/testwait"
-	"weir/testing/testseed"
+	"weir/internal/testkit/testseed"
+	"weir/internal/testkit/testwait"
 )
 
 // values returns the sorted values of a topic.

@@ -17,8 +17,8 @@ import (
 	"weir/broker/brokertest"
 	"weir/client"
 	"weir/client/where"
-	"weir/internal/partitioner"
-	"weir/internal/testwait"
+	"weir/internal/report/partitioner"
+	"weir/internal/testkit/testwait"
 )
 
 func init() { client.SampleTime = time.Minute } // the machine may be busy

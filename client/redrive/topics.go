@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/client"
-	"weir/internal/partitioner"
+	"weir/internal/report/partitioner"
 )
 
 // maxTopics limits the caches of topics, whose names come from records.

@@ -7,9 +7,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"weir/internal/serializer"
-	"weir/internal/testenv"
-	"weir/registry/records"
+	"weir/internal/testkit/testenv"
+	"weir/schema/records"
+	"weir/schema/serializer"
 )
 
 func TestAttributesAndLeadingDots(t *testing.T) {

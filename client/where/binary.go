@@ -8,8 +8,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"weir/internal/serializer"
-	"weir/registry/records"
+	"weir/schema/records"
+	"weir/schema/serializer"
 )
 
 // IsText reports whether data is UTF-8 and mostly made of characters that can be seen.

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"weir/testing/testseed"
+	"weir/internal/testkit/testseed"
 )
 
 func TestAppendLower(t *testing.T) {

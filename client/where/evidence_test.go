@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/testenv"
+	"weir/internal/testkit/testenv"
 )
 
 var orders = []string{

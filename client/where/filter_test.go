@@ -10,7 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"weir/internal/testenv"
+	"weir/internal/testkit/testenv"
 )
 
 func mustParse(t testing.TB, text string) *Filter {

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"sync/atomic"
 
-	"weir/internal/fieldpath"
+	"weir/schema/fieldpath"
 )
 
 // root is the part of a record where a path starts.

@@ -7,9 +7,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"weir/internal/fieldpath"
-	"weir/internal/serializer"
-	"weir/registry/records"
+	"weir/schema/fieldpath"
+	"weir/schema/records"
+	"weir/schema/serializer"
 )
 
 // maxDepth limits the nesting that a path passes without a step of its own. The innermost value is

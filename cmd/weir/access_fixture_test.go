@@ -15,8 +15,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"weir/broker/brokertest"
-	"weir/internal/httproute"
-	"weir/internal/testwait"
+	"weir/internal/net/httproute"
+	"weir/internal/testkit/testwait"
 	"weir/proxy"
 )
 

@@ -19,14 +19,14 @@ import (
 
 	"weir/broker/brokertest"
 	"weir/client"
-	"weir/console"
-	"weir/internal/httproute"
-	"weir/internal/testenv"
-	"weir/internal/testwait"
+	"weir/internal/net/httproute"
+	"weir/internal/testkit/testenv"
+	"weir/internal/testkit/testwait"
 	"weir/protocol"
-	"weir/registry"
-	v2 "weir/rest/v2"
-	v3 "weir/rest/v3"
+	"weir/services/console"
+	"weir/services/registry"
+	v2 "weir/services/rest/v2"
+	v3 "weir/services/rest/v3"
 )
 
 // accessRow is a line of testdata/access.txt, which explains the fields.

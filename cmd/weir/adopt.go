@@ -11,7 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"weir/broker"
-	"weir/cmd/weir/commands"
+	"weir/cmd/weir/internal/commands"
 	"weir/security/jaas"
 )
 

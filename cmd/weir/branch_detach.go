@@ -7,9 +7,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"weir/cmd/weir/commands"
+	"weir/cmd/weir/internal/commands"
+	"weir/cmd/weir/internal/cutover"
 	"weir/config"
-	"weir/cutover"
 )
 
 // topicsPattern parses --topics. It returns nil without the flag.

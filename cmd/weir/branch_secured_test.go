@@ -13,8 +13,8 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 
 	"weir/broker/brokertest"
-	"weir/internal/cmdline"
-	"weir/internal/testwait"
+	"weir/internal/testkit/testwait"
+	"weir/internal/text/cmdline"
 	"weir/security/securitytest"
 )
 

@@ -5,7 +5,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"weir/cmd/weir/commands"
+	"weir/cmd/weir/internal/commands"
 )
 
 func branchStatusCommand(p process) *cobra.Command {

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"weir/broker/brokertest"
-	"weir/internal/testwait"
+	"weir/internal/testkit/testwait"
 )
 
 func TestBranchStatusErrors(t *testing.T) {

@@ -17,13 +17,13 @@ import (
 	"weir/broker"
 	"weir/broker/callers"
 	"weir/broker/otel"
-	"weir/cmd/weir/commands"
+	"weir/cmd/weir/internal/commands"
+	"weir/cmd/weir/internal/container"
 	"weir/cmd/weir/internal/services"
+	"weir/cmd/weir/internal/tools"
 	"weir/config"
-	"weir/container"
-	"weir/internal/memuse"
+	"weir/internal/sys/memuse"
 	"weir/security/jaas"
-	"weir/tools"
 )
 
 func brokerCommand(p process) *cobra.Command {

@@ -8,7 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"weir/cmd/weir/certificate"
+	"weir/cmd/weir/internal/certificate"
 )
 
 func certificateCommand(p process) *cobra.Command {

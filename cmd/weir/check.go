@@ -10,8 +10,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"weir/cmd/weir/commands"
-	"weir/cmd/weir/internal/dircheck"
+	"weir/broker/dircheck"
+	"weir/cmd/weir/internal/commands"
 	"weir/config"
 )
 

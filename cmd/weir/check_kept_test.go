@@ -21,9 +21,9 @@ import (
 
 	"weir/broker"
 	"weir/broker/datadir"
-	"weir/cmd/weir/internal/dircheck"
+	"weir/broker/dircheck"
 	"weir/config"
-	"weir/internal/testwait"
+	"weir/internal/testkit/testwait"
 	"weir/wal"
 	"weir/wal/vfs"
 )

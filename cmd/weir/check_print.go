@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"io"
 
-	"weir/cmd/weir/commands"
-	"weir/cmd/weir/internal/dircheck"
+	"weir/broker/dircheck"
+	"weir/cmd/weir/internal/commands"
 )
 
 // printFindings prints a report, except for its errors, to which giving up may add.

@@ -15,7 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"weir/broker"
-	"weir/cmd/weir/internal/dircheck"
+	"weir/broker/dircheck"
 	"weir/wal"
 )
 

@@ -17,10 +17,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"weir/broker/brokertest"
-	"weir/internal/testport"
-	"weir/internal/testwait"
+	"weir/cmd/weir/internal/tools"
+	"weir/internal/testkit/testport"
+	"weir/internal/testkit/testwait"
 	"weir/security/securitytest"
-	"weir/tools"
 )
 
 // connectingArguments make each command that takes a client's file connect. Most of them then fail, because

@@ -15,11 +15,11 @@ import (
 	"github.com/spf13/cobra"
 
 	"weir/broker"
-	"weir/broker/status"
 	"weir/client"
 	"weir/client/rebalance"
-	"weir/cmd/weir/commands"
-	"weir/tools"
+	"weir/cmd/weir/internal/commands"
+	"weir/cmd/weir/internal/tools"
+	"weir/internal/report/status"
 )
 
 func clusterCommand(p process) *cobra.Command {

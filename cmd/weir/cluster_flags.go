@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"weir/client"
-	"weir/internal/variables"
+	"weir/internal/text/variables"
 )
 
 const (

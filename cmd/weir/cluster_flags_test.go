@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"weir/broker/brokertest"
-	"weir/internal/testenv"
+	"weir/internal/testkit/testenv"
 )
 
 // The address of a cluster comes from the flags, the file of --command-config or the variables.

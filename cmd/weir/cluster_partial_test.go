@@ -10,8 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/broker/brokertest"
-	"weir/broker/status"
-	"weir/internal/testwait"
+	"weir/internal/report/status"
+	"weir/internal/testkit/testwait"
 )
 
 func TestHiddenTopicsAreCounted(t *testing.T) {

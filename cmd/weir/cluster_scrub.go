@@ -18,8 +18,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/client"
-	"weir/cmd/weir/commands"
-	"weir/internal/scrub"
+	"weir/cmd/weir/internal/commands"
+	"weir/internal/report/scrub"
 	"weir/protocol"
 )
 

@@ -10,8 +10,8 @@ import (
 
 	"weir/broker"
 	"weir/broker/brokertest"
-	"weir/internal/testdamage"
-	"weir/internal/testwait"
+	"weir/internal/testkit/testdamage"
+	"weir/internal/testkit/testwait"
 )
 
 func scrubAt(t *testing.T, addresses ...string) (text string, failure error) {

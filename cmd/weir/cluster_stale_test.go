@@ -11,7 +11,7 @@ import (
 	"syscall"
 	"testing"
 
-	"weir/internal/testport"
+	"weir/internal/testkit/testport"
 )
 
 // Without a controller nobody fences killed brokers. /readyz, both commands and the console still

@@ -25,9 +25,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/broker"
-	"weir/internal/testport"
-	"weir/internal/testwait"
-	"weir/testing/workload"
+	"weir/internal/testkit/testport"
+	"weir/internal/testkit/testwait"
+	"weir/internal/testkit/workload"
 )
 
 // patience is how long the tests wait for something that happens within a second on an idle

@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"weir/broker"
-	"weir/broker/status"
+	"weir/internal/report/status"
 )
 
 // maxTroubledRows limits the list of under-replicated partitions. Without a limit, thousands of

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"weir/broker"
-	"weir/broker/status"
+	"weir/internal/report/status"
 )
 
 // If a broker with many replicas is down, a single line says so.

@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"time"
 
-	"weir/broker/status"
-	"weir/internal/steady"
+	"weir/internal/report/status"
+	"weir/internal/sys/steady"
 )
 
 const (

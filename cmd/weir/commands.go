@@ -15,7 +15,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"weir/client"
-	"weir/cmd/weir/commands"
+	"weir/cmd/weir/internal/commands"
 	"weir/config"
 )
 

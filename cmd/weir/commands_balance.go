@@ -8,7 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"weir/cmd/weir/commands"
+	"weir/cmd/weir/internal/commands"
 	"weir/config"
 )
 

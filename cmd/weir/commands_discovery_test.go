@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"weir/internal/testenv"
+	"weir/internal/testkit/testenv"
 )
 
 // Given only the broker's address, commands use that broker's registry.

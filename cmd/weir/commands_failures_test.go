@@ -18,8 +18,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/broker/brokertest"
-	"weir/internal/testenv"
-	"weir/internal/testwait"
+	"weir/internal/testkit/testenv"
+	"weir/internal/testkit/testwait"
 	"weir/proxy"
 	"weir/proxy/filter"
 )

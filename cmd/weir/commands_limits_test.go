@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"weir/broker/brokertest"
-	"weir/internal/testenv"
+	"weir/internal/testkit/testenv"
 )
 
 var withAuthorizer = []brokertest.Option{

@@ -11,10 +11,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"weir/client"
-	"weir/cmd/weir/commands"
-	"weir/internal/partitioner"
-	"weir/internal/serializer"
-	"weir/registry/records"
+	"weir/cmd/weir/internal/commands"
+	"weir/internal/report/partitioner"
+	"weir/schema/records"
+	"weir/schema/serializer"
 )
 
 var idLocations = []string{string(records.InPrefix), string(records.InHeader)}

@@ -18,8 +18,8 @@ import (
 
 	"weir/broker/brokertest"
 	"weir/client/jsonline"
-	"weir/internal/recordjson"
-	"weir/internal/testwait"
+	"weir/internal/testkit/testwait"
+	"weir/schema/recordjson"
 )
 
 const (

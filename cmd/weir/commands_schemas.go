@@ -9,7 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"weir/cmd/weir/commands"
+	"weir/cmd/weir/internal/commands"
 )
 
 // exitIncompatible lets a script distinguish an incompatible schema from a failed check.

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"weir/broker/brokertest"
-	"weir/internal/testenv"
+	"weir/internal/testkit/testenv"
 )
 
 // The command lines for people lead to package commands, which has the tests of what they do.

@@ -10,9 +10,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"weir/client"
-	"weir/console"
-	"weir/internal/httpmemory"
-	"weir/web"
+	"weir/internal/net/httpmemory"
+	"weir/security/web"
+	"weir/services/console"
 )
 
 func consoleCommand(p process) *cobra.Command {

@@ -14,8 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"weir/client"
-	"weir/console"
-	"weir/internal/testwait"
+	"weir/internal/testkit/testwait"
+	"weir/services/console"
 )
 
 var pageLink = regexp.MustCompile(`<a [^>]*href="(/[^"#]*)`)

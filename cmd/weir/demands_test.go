@@ -13,7 +13,7 @@ import (
 	"weir/cmd/weir/internal/services"
 
 	"weir/broker/brokertest"
-	"weir/internal/testenv"
+	"weir/internal/testkit/testenv"
 	"weir/security/securitytest"
 )
 

@@ -16,9 +16,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"weir/client"
-	"weir/cmd/weir/commands"
-	"weir/doctor"
-	"weir/internal/cmdline"
+	"weir/cmd/weir/internal/commands"
+	"weir/cmd/weir/internal/doctor"
+	"weir/internal/text/cmdline"
 	"weir/security/connect"
 )
 

@@ -9,10 +9,10 @@ import (
 	"strings"
 	"time"
 
-	"weir/broker/status"
-	"weir/cmd/weir/commands"
-	"weir/doctor"
-	"weir/internal/zookeeper"
+	"weir/cmd/weir/internal/commands"
+	"weir/cmd/weir/internal/doctor"
+	"weir/internal/net/zookeeper"
+	"weir/internal/report/status"
 	"weir/protocol"
 )
 

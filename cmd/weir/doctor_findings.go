@@ -13,11 +13,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"weir/client"
-	"weir/cmd/weir/commands"
-	"weir/doctor"
-	"weir/internal/cmdline"
-	"weir/internal/findings"
-	"weir/internal/offline"
+	"weir/cmd/weir/internal/commands"
+	"weir/cmd/weir/internal/doctor"
+	"weir/internal/report/findings"
+	"weir/internal/report/offline"
+	"weir/internal/text/cmdline"
 )
 
 // findingsReport is the last part of the doctor's report.

@@ -9,7 +9,7 @@ import (
 
 	"weir/broker/brokertest"
 	"weir/broker/fault"
-	"weir/internal/findings"
+	"weir/internal/report/findings"
 	"weir/proxy"
 	"weir/proxy/filter"
 	"weir/proxy/filter/access"

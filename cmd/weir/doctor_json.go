@@ -4,8 +4,8 @@ import (
 	"encoding/json"
 	"io"
 
-	"weir/doctor"
-	"weir/internal/findings"
+	"weir/cmd/weir/internal/doctor"
+	"weir/internal/report/findings"
 )
 
 // doctorJSON is the output of weir doctor --json. Its lists are never null.

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"weir/broker/brokertest"
-	"weir/doctor"
+	"weir/cmd/weir/internal/doctor"
 )
 
 func TestDoctorJSON(t *testing.T) {

@@ -16,7 +16,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"weir/cmd/weir/ephemeral"
+	"weir/cmd/weir/internal/ephemeral"
 	"weir/cmd/weir/internal/services"
 	"weir/config"
 )

@@ -14,10 +14,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"weir/broker"
-	"weir/broker/kafkadata/export"
-	"weir/cmd/weir/commands"
+	"weir/cmd/weir/internal/commands"
+	"weir/cmd/weir/internal/tools"
 	"weir/security/jaas"
-	"weir/tools"
 )
 
 func exportCommand(p process) *cobra.Command {
@@ -77,7 +76,7 @@ func runExport(flags settingFlags, to broker.Export, p process) error {
 	fmt.Fprintf(p.out, "topics: %d, partitions: %d, copied: %s in %.1f s\n", done.Topics, done.Partitions,
 		commands.BytesText(&done.Bytes), time.Since(progress.since).Seconds())
 	for _, dir := range append([]string{to.Directory}, to.MoreDirectories...) {
-		user, err := export.HandOver(dir, static.LogDirs()[0])
+		user, err := broker.HandOver(dir, static.LogDirs()[0])
 		if err != nil {
 			return fmt.Errorf("the export is complete, but its owner cannot be changed to Kafka's user: %w; "+
 				"use chown -R", err)

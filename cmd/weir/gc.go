@@ -6,7 +6,7 @@ import (
 	"runtime/debug"
 	"runtime/metrics"
 
-	"weir/internal/budget"
+	"weir/internal/sys/budget"
 )
 
 // ballast returns unused memory that makes the garbage collector run less often. The heap of a

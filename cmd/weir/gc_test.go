@@ -7,8 +7,8 @@ import (
 	"runtime/metrics"
 	"testing"
 
-	"weir/internal/budget"
-	"weir/internal/testwait"
+	"weir/internal/sys/budget"
+	"weir/internal/testkit/testwait"
 )
 
 // TestLimitGarbage lets the heap grow and shrink, and checks that the collector follows.

@@ -7,7 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"weir/internal/lazyregexp"
+	"weir/internal/text/lazyregexp"
 )
 
 // guess is something that users of kcat, rpk, kafkactl or Kafka's tools type, and Weir's response.

@@ -7,7 +7,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"weir/tools"
+	"weir/cmd/weir/internal/tools"
 )
 
 // overview is the output of weir --help. It fits a terminal of 80 by 24 characters, and names every

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"weir/tools"
+	"weir/cmd/weir/internal/tools"
 )
 
 // weir --help fits one screen, and leads to every command.

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"weir/internal/testenv"
+	"weir/internal/testkit/testenv"
 )
 
 // largeInitializations are libraries that fill large tables before main runs, and why Weir accepts

@@ -10,7 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"weir/tools"
+	"weir/cmd/weir/internal/tools"
 )
 
 func installCommand(p process) *cobra.Command {

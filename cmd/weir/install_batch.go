@@ -9,7 +9,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"weir/tools"
+	"weir/cmd/weir/internal/tools"
 )
 
 // batchMark begins each script that installBatches has written.

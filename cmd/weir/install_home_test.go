@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"weir/internal/testport"
+	"weir/internal/testkit/testport"
 )
 
 func installHome(t *testing.T, home string) {

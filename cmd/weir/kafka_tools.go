@@ -11,7 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"weir/tools"
+	"weir/cmd/weir/internal/tools"
 )
 
 // kafkaCommand runs one of Kafka's tools if the program was called by its name, or with the name as

@@ -5,9 +5,9 @@ import (
 	"log/slog"
 	"sync"
 
+	"weir/cmd/weir/internal/container"
 	"weir/config"
-	"weir/container"
-	"weir/internal/nodehealth"
+	"weir/internal/report/nodehealth"
 )
 
 // newLog returns a logger that writes lines to w, as text or as JSON.

@@ -11,8 +11,8 @@ import (
 	"syscall"
 	"testing"
 
-	"weir/internal/testport"
-	"weir/internal/testwait"
+	"weir/internal/testkit/testport"
+	"weir/internal/testkit/testwait"
 )
 
 // A broker returns without its logs, and with data of an earlier cluster.

@@ -13,8 +13,8 @@ import (
 
 	"weir/broker"
 	"weir/client"
-	"weir/console"
-	"weir/internal/testwait"
+	"weir/internal/testkit/testwait"
+	"weir/services/console"
 )
 
 // emptiedCluster has unreplicated partitions of topic secret and of the groups on each of three

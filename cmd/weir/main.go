@@ -14,10 +14,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"weir/cmd/weir/commands"
+	"weir/cmd/weir/internal/commands"
 	"weir/cmd/weir/internal/services"
-	"weir/internal/syserr"
-	"weir/internal/variables"
+	"weir/internal/sys/syserr"
+	"weir/internal/text/variables"
 )
 
 // started is when the process started. The ready line reports the time since then.

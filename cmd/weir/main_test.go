@@ -20,9 +20,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"weir/internal/cmdline"
-	"weir/internal/testenv"
-	"weir/tools"
+	"weir/cmd/weir/internal/tools"
+	"weir/internal/testkit/testenv"
+	"weir/internal/text/cmdline"
 )
 
 // TestMain runs the command line in WEIR_TEST_ARGS instead of the tests, if it is set. Tests start

@@ -4,7 +4,7 @@ import (
 	"os"
 	"runtime/debug"
 
-	"weir/internal/budget"
+	"weir/internal/sys/budget"
 )
 
 // obeyMemoryLimit makes the garbage collector work harder before the process reaches the limit of

@@ -6,7 +6,7 @@ import (
 	"syscall"
 	"testing"
 
-	"weir/internal/budget"
+	"weir/internal/sys/budget"
 )
 
 func TestObeyMemoryLimit(t *testing.T) {

@@ -7,10 +7,10 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"weir/cmd/weir/internal/container"
 	"weir/config"
-	"weir/container"
-	"weir/internal/remedy"
-	"weir/internal/syserr"
+	"weir/internal/sys/syserr"
+	"weir/internal/text/remedy"
 )
 
 const registryListeners = "schema.registry.listeners"

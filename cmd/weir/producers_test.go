@@ -17,7 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"weir/internal/testwait"
+	"weir/internal/testkit/testwait"
 )
 
 // ownProducers returns each way in which Weir produces for a user. The values are JSON.

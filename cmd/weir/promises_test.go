@@ -10,9 +10,9 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"weir/cmd/weir/internal/tools"
 	"weir/config"
-	"weir/internal/promise"
-	"weir/tools"
+	"weir/internal/repo/promise"
 )
 
 // flagName finds the flags in a help text: "  -h, --help  ...".

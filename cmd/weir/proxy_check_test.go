@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"weir/broker/brokertest"
-	"weir/internal/testport"
+	"weir/internal/testkit/testport"
 )
 
 // weir proxy check --from shows what clients are told, and which addresses do not answer.

@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"weir/broker/brokertest"
-	"weir/internal/testport"
+	"weir/internal/testkit/testport"
 )
 
 // weir proxy check asks the clusters for their brokers, and reports clusters that need the same

@@ -17,10 +17,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"weir/broker/brokertest"
-	"weir/internal/steady"
-	"weir/internal/testenv"
-	"weir/internal/testport"
-	"weir/testing/testseed"
+	"weir/internal/sys/steady"
+	"weir/internal/testkit/testenv"
+	"weir/internal/testkit/testport"
+	"weir/internal/testkit/testseed"
 )
 
 // replaceable is the configuration of a proxy that runs in processes of its own.

@@ -16,7 +16,7 @@ import (
 	"weir/broker"
 	"weir/broker/brokertest"
 	"weir/client"
-	"weir/internal/testwait"
+	"weir/internal/testkit/testwait"
 )
 
 // weir runs a command, which must succeed, and returns its output.

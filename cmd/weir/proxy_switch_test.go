@@ -21,11 +21,11 @@ import (
 	"weir/broker"
 	"weir/broker/brokertest"
 	"weir/cmd/weir/internal/proxyrun"
-	"weir/internal/steady"
-	"weir/internal/testport"
+	"weir/internal/sys/steady"
+	"weir/internal/testkit/testport"
+	"weir/internal/testkit/testseed"
 	"weir/proxy"
 	"weir/proxy/file"
-	"weir/testing/testseed"
 )
 
 // gateway is a proxy in this process, with a configuration file and a state directory.

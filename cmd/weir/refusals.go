@@ -9,13 +9,13 @@ import (
 	"strconv"
 	"strings"
 
+	"weir/broker"
 	"weir/broker/datadir"
-	"weir/broker/quorum"
 	"weir/config"
 	"weir/controller"
 	"weir/controller/raft"
-	"weir/internal/remedy"
-	"weir/internal/syserr"
+	"weir/internal/sys/syserr"
+	"weir/internal/text/remedy"
 	"weir/membership/stream"
 	"weir/wal"
 	"weir/wal/vfs"
@@ -34,8 +34,8 @@ func addAdvice(err error) error {
 		advice = "free space on that disk, or enlarge it"
 	case syserr.IsReadOnly(err):
 		advice = "mount a writable volume there, or change log.dirs"
-	case errors.Is(err, quorum.ErrEnds) && strings.Contains(err.Error(), "recover"): // these reasons name their remedies
-	case isRejected, errors.Is(err, quorum.ErrNotAdmitted), errors.Is(err, stream.ErrVersion):
+	case errors.Is(err, broker.ErrEnds) && strings.Contains(err.Error(), "recover"): // these reasons name their remedies
+	case isRejected, errors.Is(err, broker.ErrNotAdmitted), errors.Is(err, stream.ErrVersion):
 		advice = "give all nodes the same version, cluster.id and cluster.key, and each its own node.id and advertised.listeners"
 	}
 	if advice == "" || remedy.Of(err) != nil {
@@ -71,7 +71,7 @@ func remediesOf(err error, dirs []string) []remedy.Remedy {
 	}
 	says := func(text string) bool { return strings.Contains(err.Error(), text) }
 	_, wentBack := errors.AsType[*controller.RollbackError](err)
-	isRejected := errors.Is(err, quorum.ErrNotAdmitted) // other nodes send their reasons as text
+	isRejected := errors.Is(err, broker.ErrNotAdmitted) // other nodes send their reasons as text
 	keep := remedy.Recover{When: "To keep this node's records, unless it is a copy of a live cluster's node"}
 	switch {
 	case wentBack && says("tiered storage"): // an empty node would find the same objects

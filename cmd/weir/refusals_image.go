@@ -12,10 +12,10 @@ import (
 	"sync"
 
 	"weir/broker/datadir"
+	"weir/cmd/weir/internal/container"
 	"weir/config"
-	"weir/container"
 	"weir/controller/raft"
-	"weir/internal/remedy"
+	"weir/internal/text/remedy"
 )
 
 // explainRefusal adds remedies to the error with which a broker exits. s is nil if the configs are invalid.

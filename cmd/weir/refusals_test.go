@@ -14,8 +14,8 @@ import (
 	"testing"
 
 	"weir/broker"
-	"weir/internal/remedy"
-	"weir/internal/testport"
+	"weir/internal/testkit/testport"
+	"weir/internal/text/remedy"
 )
 
 // refusedNode is a broker whose configs and files a test changes between starts.

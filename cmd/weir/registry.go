@@ -10,9 +10,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"weir/client"
-	"weir/container"
-	"weir/internal/httpmemory"
-	"weir/registry/confluent"
+	"weir/cmd/weir/internal/container"
+	"weir/config/confluent"
+	"weir/internal/net/httpmemory"
 	"weir/security/connect"
 )
 

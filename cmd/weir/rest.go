@@ -8,7 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"weir/internal/httpmemory"
+	"weir/internal/net/httpmemory"
 )
 
 func restCommand(p process) *cobra.Command {

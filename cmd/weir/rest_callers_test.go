@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"weir/broker/brokertest"
-	"weir/internal/testwait"
+	"weir/internal/testkit/testwait"
 	"weir/security/securitytest"
 )
 

@@ -9,9 +9,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"weir/config"
-	"weir/internal/cmdline"
-	"weir/internal/lazyregexp"
-	"weir/internal/weburl"
+	"weir/internal/text/cmdline"
+	"weir/internal/text/lazyregexp"
+	"weir/internal/text/weburl"
 )
 
 // typedKey is the context key of the command line. Parsing stops at the first unknown flag, but a

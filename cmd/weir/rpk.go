@@ -6,7 +6,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"weir/cmd/weir/commands"
+	"weir/cmd/weir/internal/commands"
 	"weir/cmd/weir/internal/rpk"
 )
 

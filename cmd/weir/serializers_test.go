@@ -22,13 +22,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"weir/broker/control"
-	"weir/internal/testwait"
+	"weir/internal/testkit/testwait"
 	"weir/proxy"
 	"weir/proxy/filter"
 	"weir/proxy/filter/mask"
 	schemafilter "weir/proxy/filter/schemas"
-	"weir/registry/remote"
-	"weir/registry/schema"
+	"weir/schema"
+	"weir/schema/remote"
 )
 
 // recordedStep is a line of a file in testdata/serializers, which compat-tests/registry records from a real

@@ -11,7 +11,7 @@ import (
 	"golang.org/x/sys/windows/svc"
 	"golang.org/x/sys/windows/svc/eventlog"
 
-	"weir/internal/syserr"
+	"weir/internal/sys/syserr"
 )
 
 const serviceName = "weir"

@@ -8,8 +8,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"weir/cmd/weir/internal/container"
 	"weir/config"
-	"weir/container"
 )
 
 // settingFlags are the flags of the commands that read a broker's settings.

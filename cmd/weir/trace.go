@@ -16,7 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/client"
-	"weir/console"
+	"weir/services/console"
 )
 
 func traceCommand(p process) *cobra.Command {

@@ -18,12 +18,12 @@ import (
 	"time"
 
 	"weir/client"
-	"weir/internal/weburl"
+	"weir/internal/text/weburl"
 	"weir/security"
 	"weir/security/connect"
 	"weir/security/sasl"
 	"weir/security/tokens"
-	"weir/web"
+	"weir/security/web"
 )
 
 // webUser has the credentials of a Kafka client, for a broker's console.

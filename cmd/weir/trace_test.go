@@ -10,7 +10,7 @@ import (
 
 	"weir/broker/brokertest"
 	"weir/client"
-	"weir/internal/testwait"
+	"weir/internal/testkit/testwait"
 )
 
 // The cluster to watch can be named in the file of --command-config, which needs no login.

@@ -13,7 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"weir/broker"
-	"weir/internal/steady"
+	"weir/internal/sys/steady"
 )
 
 // traffic are producers and consumers at the proxy.

@@ -10,10 +10,10 @@ import (
 	"path/filepath"
 	"strings"
 
+	"weir/cmd/weir/internal/container"
+	"weir/cmd/weir/internal/tools"
 	"weir/config"
-	"weir/container"
-	"weir/internal/direntry"
-	"weir/tools"
+	"weir/internal/sys/direntry"
 )
 
 // formatWithUsers formats the directories of a new broker if variables of the container image

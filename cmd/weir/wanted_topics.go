@@ -8,10 +8,10 @@ import (
 	"time"
 
 	"weir/client"
+	"weir/cmd/weir/internal/container"
+	"weir/cmd/weir/internal/tools"
 	"weir/config"
-	"weir/container"
 	"weir/protocol"
-	"weir/tools"
 )
 
 // wantedTopics are the topics that an environment variable of the container image names.

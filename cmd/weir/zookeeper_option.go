@@ -11,11 +11,11 @@ import (
 	"time"
 
 	"weir/client"
-	"weir/container"
-	"weir/internal/steady"
-	"weir/internal/zookeeper"
+	"weir/cmd/weir/internal/container"
+	"weir/cmd/weir/internal/tools"
+	"weir/internal/net/zookeeper"
+	"weir/internal/sys/steady"
 	"weir/security/jaas"
-	"weir/tools"
 )
 
 // zooKeeperWait is how long a tool waits for a broker to register: the tools' default.api.timeout.ms.

@@ -12,9 +12,9 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"weir/cmd/weir/internal/container"
 	"weir/config"
-	"weir/container"
-	"weir/internal/zookeeper"
+	"weir/internal/net/zookeeper"
 )
 
 // zooKeeperStandInCommand is the image's zookeeper-server-start. It occupies ZooKeeper's port, so that

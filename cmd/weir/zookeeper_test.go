@@ -14,12 +14,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/broker/brokertest"
-	"weir/broker/status"
-	"weir/doctor"
-	"weir/internal/testport"
-	"weir/internal/testwait"
-	"weir/internal/zookeeper"
-	"weir/tools"
+	"weir/cmd/weir/internal/doctor"
+	"weir/cmd/weir/internal/tools"
+	"weir/internal/net/zookeeper"
+	"weir/internal/report/status"
+	"weir/internal/testkit/testport"
+	"weir/internal/testkit/testwait"
 )
 
 // compat-tests/zookeeper has the tests with a real ZooKeeper.

@@ -14,9 +14,9 @@ import (
 	"testing"
 	"time"
 
-	compat "weir-compat"
-	"weir-compat/internal/clients"
-	"weir-compat/internal/packages"
+	compat "weir/compat-tests"
+	"weir/compat-tests/internal/clients"
+	"weir/compat-tests/internal/packages"
 )
 
 func TestMain(m *testing.M) { compat.Main(m) }

@@ -14,7 +14,7 @@ import (
 	"strings"
 	"testing"
 
-	compat "weir-compat"
+	compat "weir/compat-tests"
 )
 
 // broker has the addresses that weir broker --ephemeral prints.

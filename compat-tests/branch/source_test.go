@@ -15,7 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kversion"
 
-	compat "weir-compat"
+	compat "weir/compat-tests"
 )
 
 // startOldKafka starts Kafka 0.11, the oldest release that can be a source.

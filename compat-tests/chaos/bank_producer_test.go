@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
-	compat "weir-compat"
+	compat "weir/compat-tests"
 )
 
 // Environment variables for a teller: a producer of TestBank, which is a process of its own.

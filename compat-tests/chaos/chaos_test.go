@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	compat "weir-compat"
+	compat "weir/compat-tests"
 )
 
 func TestMain(m *testing.M) {

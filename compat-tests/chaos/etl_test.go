@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	compat "weir-compat"
+	compat "weir/compat-tests"
 )
 
 const (

@@ -6,7 +6,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	compat "weir-compat"
+	compat "weir/compat-tests"
 )
 
 // patient makes franz-go's test of consumer groups tolerate restarts of the broker. The original

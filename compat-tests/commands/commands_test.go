@@ -7,7 +7,7 @@ import (
 	"os/exec"
 	"testing"
 
-	compat "weir-compat"
+	compat "weir/compat-tests"
 )
 
 var rewrite = flag.Bool("rewrite", false, "write the output of Kafka's tools to the scenarios; only on a cluster of Apache Kafka")

@@ -1,7 +1,7 @@
 // Package commands runs Weir's versions of Kafka's command-line tools beside Kafka's own, with the
 // same arguments on the same cluster, and compares what they print. It contains only tests.
 //
-// The scenarios are the files in tools/testdata, with the output of Kafka's tools. The
+// The scenarios are the files in cmd/weir/internal/tools/testdata, with the output of Kafka's tools. The
 // package there explains their format in script_test.go, and plays them. This package starts the
 // clusters.
 //

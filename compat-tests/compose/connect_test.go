@@ -17,7 +17,7 @@ import (
 
 	"github.com/compose-spec/compose-go/v2/types"
 
-	compat "weir-compat"
+	compat "weir/compat-tests"
 )
 
 // Kafka Connect works beside Weir as connect.yaml describes it: one connector writes the lines of a

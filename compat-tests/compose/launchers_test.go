@@ -10,7 +10,7 @@ import (
 
 	"github.com/testcontainers/testcontainers-go"
 
-	compat "weir-compat"
+	compat "weir/compat-tests"
 )
 
 // These launchers wait for the JMX port, for /brokers/ids in ZooKeeper, or for kafka-metadata-shell.

@@ -15,8 +15,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	compat "weir-compat"
-	"weir-compat/internal/manual"
+	compat "weir/compat-tests"
+	"weir/compat-tests/internal/manual"
 )
 
 // The recipe's commands work with deploy/compose.yaml, and the host reaches its three servers at the

@@ -28,7 +28,7 @@ import (
 	"github.com/testcontainers/testcontainers-go/network"
 	"github.com/testcontainers/testcontainers-go/wait"
 
-	compat "weir-compat"
+	compat "weir/compat-tests"
 )
 
 const (

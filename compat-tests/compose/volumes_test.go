@@ -11,8 +11,8 @@ import (
 	"github.com/compose-spec/compose-go/v2/loader"
 	"github.com/compose-spec/compose-go/v2/types"
 
-	compat "weir-compat"
-	"weir-compat/internal/manual"
+	compat "weir/compat-tests"
+	"weir/compat-tests/internal/manual"
 )
 
 const kafkasData = "/var/lib/kafka/data"

@@ -13,7 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 
-	compat "weir-compat"
+	compat "weir/compat-tests"
 )
 
 // withLogin are the settings of a broker where the user admin has the password a and may do

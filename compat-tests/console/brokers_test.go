@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	compat "weir-compat"
+	compat "weir/compat-tests"
 )
 
 // createOn creates a topic. Each partition has the replicas of one argument.

@@ -16,7 +16,7 @@ import (
 	"github.com/chromedp/cdproto/emulation"
 	"github.com/chromedp/chromedp"
 
-	"weir-compat/internal/packages"
+	"weir/compat-tests/internal/packages"
 )
 
 // patience is how long a browser on a busy machine may need for a page.

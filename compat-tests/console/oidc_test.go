@@ -8,7 +8,7 @@ import (
 	"slices"
 	"testing"
 
-	compat "weir-compat"
+	compat "weir/compat-tests"
 )
 
 // startProvider starts a provider from npm on another site than the console, with a private CA. It

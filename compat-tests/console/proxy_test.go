@@ -14,7 +14,7 @@ import (
 
 	"github.com/chromedp/chromedp"
 
-	compat "weir-compat"
+	compat "weir/compat-tests"
 )
 
 // site is a browser, and the addresses of nginx and of the console behind it.

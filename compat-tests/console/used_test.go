@@ -18,7 +18,7 @@ import (
 )
 
 // sources is the folder of the console.
-const sources = "../../console"
+const sources = "../../services/console"
 
 // used is what the tests have done in a browser: the pages that were open, the buttons that were
 // pressed, each with its page, and the requests to the console.

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
-	compat "weir-compat"
+	compat "weir/compat-tests"
 )
 
 // peerVersion is the version of Kafka that defines the correct responses.

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	compat "weir-compat"
+	compat "weir/compat-tests"
 )
 
 // oldPeerVersion is the last version of Kafka that serves clients before 2.1.

@@ -8,8 +8,8 @@ import (
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
-	compat "weir-compat"
-	"weir/testing/testseed"
+	compat "weir/compat-tests"
+	"weir/internal/testkit/testseed"
 )
 
 const (

@@ -52,7 +52,7 @@ var free = []struct {
 }
 
 // known lists the differences that docs/compatibility.md documents. says is a part of the sentence
-// on that page; internal/lint checks that the page contains it.
+// on that page; internal/repo/lint checks that the page contains it.
 var known = []struct {
 	key  int16
 	path string

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
-	compat "weir-compat"
+	compat "weir/compat-tests"
 )
 
 const answerWithin = compat.WaitLimit

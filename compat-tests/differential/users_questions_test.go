@@ -11,10 +11,10 @@ import (
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
-	compat "weir-compat"
+	compat "weir/compat-tests"
 )
 
-// questionsFile lists what Kafka asks its authorizer for each API key. A test of broker/api
+// questionsFile lists what Kafka asks its authorizer for each API key. A test of broker/internal/request/api
 // compares it with the table of permissions there.
 const questionsFile = "broker/api/testdata/kafka_permissions.txt"
 

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
-	compat "weir-compat"
+	compat "weir/compat-tests"
 )
 
 // The ACLs of TestUsers apply to prefixes. A topic, group or transactional id belongs to the class

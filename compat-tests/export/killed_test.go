@@ -17,7 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	compat "weir-compat"
+	compat "weir/compat-tests"
 )
 
 // killedSettings are those of both brokers. Few partitions of coordinators let Kafka start sooner.

@@ -15,8 +15,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	compat "weir-compat"
-	"weir/testing/workload"
+	compat "weir/compat-tests"
+	"weir/internal/testkit/workload"
 )
 
 const (

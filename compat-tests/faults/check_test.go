@@ -7,7 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/testing/workload"
+	"weir/internal/testkit/workload"
 )
 
 func (r *run) ids() (ids []int32) {

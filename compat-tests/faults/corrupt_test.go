@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"weir/testing/workload"
+	"weir/internal/testkit/workload"
 )
 
 // corruptPartition damages the files of a random partition while the brokers run. Each batch keeps

@@ -3,5 +3,5 @@
 // and the replicas' files. make compat runs that test for ten minutes. The constants at the top of
 // faults_test.go name the environment variables that shorten it or select faults. Another test
 // upgrades a cluster from each released commit under the same load, and a third lets a cluster grow,
-// lose a broker and shrink under it. The clients and their checks are in weir/testing/workload.
+// lose a broker and shrink under it. The clients and their checks are in weir/internal/testkit/workload.
 package faults

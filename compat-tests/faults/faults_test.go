@@ -17,9 +17,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	compat "weir-compat"
-	"weir/testing/testseed"
-	"weir/testing/workload"
+	compat "weir/compat-tests"
+	"weir/internal/testkit/testseed"
+	"weir/internal/testkit/workload"
 )
 
 const (

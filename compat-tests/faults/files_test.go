@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"weir/testing/workload"
+	"weir/internal/testkit/workload"
 )
 
 // logNames returns the directories of the partitions that any broker has records of.

@@ -16,8 +16,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	compat "weir-compat"
-	"weir/testing/workload"
+	compat "weir/compat-tests"
+	"weir/internal/testkit/workload"
 )
 
 // A cluster of each released commit is upgraded one broker after the other, under load. It recovers

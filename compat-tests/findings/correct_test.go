@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	compat "weir-compat"
+	compat "weir/compat-tests"
 )
 
 // With the default times, Kafka Streams, Kafka Connect and plain consumers cause no warning while they

@@ -15,8 +15,8 @@ import (
 	"testing"
 	"time"
 
-	compat "weir-compat"
-	"weir/testing/testseed"
+	compat "weir/compat-tests"
+	"weir/internal/testkit/testseed"
 )
 
 const (

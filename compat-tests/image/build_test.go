@@ -10,7 +10,7 @@ import (
 
 	"github.com/testcontainers/testcontainers-go"
 
-	compat "weir-compat"
+	compat "weir/compat-tests"
 )
 
 // name is the name of the image in these tests. Libraries read its tag: from 8.0.0 on, images of

@@ -13,7 +13,7 @@ import (
 	"github.com/testcontainers/testcontainers-go/exec"
 	"github.com/testcontainers/testcontainers-go/wait"
 
-	compat "weir-compat"
+	compat "weir/compat-tests"
 )
 
 // Weir in the container trusts public authorities, and those of the user in each place where images

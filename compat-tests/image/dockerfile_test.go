@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	compat "weir-compat"
+	compat "weir/compat-tests"
 )
 
 // docker build in a clone gives the same files and configuration as make image, and a binary that knows its

@@ -15,7 +15,7 @@ import (
 	"github.com/testcontainers/testcontainers-go"
 	"github.com/testcontainers/testcontainers-go/wait"
 
-	compat "weir-compat"
+	compat "weir/compat-tests"
 )
 
 // The container is published on a port that the test

@@ -18,7 +18,7 @@ import (
 	"github.com/moby/moby/api/types/container"
 	"github.com/testcontainers/testcontainers-go"
 
-	compat "weir-compat"
+	compat "weir/compat-tests"
 )
 
 // kafkaImages are images of Kafka with the settings of common compose files, which keep the volume

@@ -14,8 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	compat "weir-compat"
-	"weir-compat/internal/packages"
+	compat "weir/compat-tests"
+	"weir/compat-tests/internal/packages"
 )
 
 // The tests in this file start the image with the Kafka modules of the container libraries, which

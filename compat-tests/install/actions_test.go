@@ -13,8 +13,8 @@ import (
 
 	"sigs.k8s.io/yaml"
 
-	compat "weir-compat"
-	"weir-compat/internal/manual"
+	compat "weir/compat-tests"
+	"weir/compat-tests/internal/manual"
 )
 
 // The commands of the recipe's workflow work if each step has its own shell, as on GitHub's runners.

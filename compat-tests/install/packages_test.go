@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	compat "weir-compat"
+	compat "weir/compat-tests"
 )
 
 // The package for Python installs from a release and from a git address, with the broker in it, and

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	compat "weir-compat"
+	compat "weir/compat-tests"
 )
 
 // envMethods names the methods to run, separated by commas. Without it, all run.

@@ -9,7 +9,7 @@ import (
 	"sync"
 	"testing"
 
-	compat "weir-compat"
+	compat "weir/compat-tests"
 )
 
 // runners are JVMs that run one test class after the other. There are as many as classes that run

@@ -14,7 +14,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/labels"
 
-	compat "weir-compat"
+	compat "weir/compat-tests"
 )
 
 // controlPlane is Kubernetes without nodes, on the loopback interface. Its pods stay pending.

@@ -20,7 +20,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
-	compat "weir-compat"
+	compat "weir/compat-tests"
 )
 
 const (

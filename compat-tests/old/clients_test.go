@@ -3,7 +3,7 @@ package old
 import (
 	"github.com/IBM/sarama"
 
-	"weir-compat/internal/packages"
+	"weir/compat-tests/internal/packages"
 )
 
 // The libraries for Node.js and Python. Python's needs the others for snappy and lz4.

@@ -10,8 +10,8 @@ import (
 	"testing"
 	"time"
 
-	compat "weir-compat"
-	"weir-compat/internal/packages"
+	compat "weir/compat-tests"
+	"weir/compat-tests/internal/packages"
 )
 
 // patience is how long a program may take, also on a busy machine.

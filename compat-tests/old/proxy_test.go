@@ -4,7 +4,7 @@ import (
 	"slices"
 	"testing"
 
-	compat "weir-compat"
+	compat "weir/compat-tests"
 )
 
 // TestThroughProxy lets clients of several ages write and read through a proxy, in both of its

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"testing"
 
-	compat "weir-compat"
-	"weir/testing/testseed"
+	compat "weir/compat-tests"
+	"weir/internal/testkit/testseed"
 )
 
 var settings = []string{

@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	compat "weir-compat"
+	compat "weir/compat-tests"
 )
 
 func TestMain(m *testing.M) { compat.Main(m) }

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	compat "weir-compat"
+	compat "weir/compat-tests"
 )
 
 // releasedFiles are the tests, and the pages whose examples they run.

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
-	compat "weir-compat"
-	"weir-compat/internal/manual"
+	compat "weir/compat-tests"
+	"weir/compat-tests/internal/manual"
 )
 
 type step struct {

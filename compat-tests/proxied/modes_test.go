@@ -10,8 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	compat "weir-compat"
-	"weir-compat/internal/clients"
+	compat "weir/compat-tests"
+	"weir/compat-tests/internal/clients"
 )
 
 // brokers is also the number of a topic's partitions and replicas.

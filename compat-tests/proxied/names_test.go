@@ -10,7 +10,7 @@ import (
 	"slices"
 	"testing"
 
-	compat "weir-compat"
+	compat "weir/compat-tests"
 )
 
 const (

@@ -12,8 +12,8 @@ import (
 	"syscall"
 	"testing"
 
-	compat "weir-compat"
-	"weir-compat/internal/clients"
+	compat "weir/compat-tests"
+	"weir/compat-tests/internal/clients"
 )
 
 // The kinds of authentication.

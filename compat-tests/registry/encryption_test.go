@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
-	compat "weir-compat"
-	"weir-compat/internal/clients"
+	compat "weir/compat-tests"
+	"weir/compat-tests/internal/clients"
 )
 
 // JavaScript has never seen the data key, so it can get it only from the restarted broker.

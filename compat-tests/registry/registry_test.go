@@ -7,7 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/sr"
 
-	compat "weir-compat"
+	compat "weir/compat-tests"
 )
 
 func TestMain(m *testing.M) { compat.Main(m) }

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"strings"
 
-	"weir-compat/internal/clients"
+	"weir/compat-tests/internal/clients"
 )
 
 // A sample is a value with its schema. Each schema has a reference, and each value the field email.

@@ -12,7 +12,7 @@ import (
 	"strings"
 	"testing"
 
-	compat "weir-compat"
+	compat "weir/compat-tests"
 )
 
 // ephemeral has the addresses that weir broker --ephemeral prints.

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"weir-compat/internal/clients"
+	"weir/compat-tests/internal/clients"
 )
 
 // A symptom stands for a step in the table, if no step predicts it. A probe that fails with one is repeated

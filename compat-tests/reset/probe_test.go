@@ -14,7 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir-compat/internal/clients"
+	"weir/compat-tests/internal/clients"
 )
 
 // auditGroup has no members. In the probe, an administrator sets its offset to the end of the fixtures.

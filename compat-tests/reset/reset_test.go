@@ -13,7 +13,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	compat "weir-compat"
+	compat "weir/compat-tests"
 )
 
 func TestMain(m *testing.M) { compat.Main(m) }

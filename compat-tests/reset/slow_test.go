@@ -14,8 +14,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	compat "weir-compat"
-	"weir-compat/internal/packages"
+	compat "weir/compat-tests"
+	"weir/compat-tests/internal/packages"
 )
 
 // application starts a consumer that prints each record to out, and only then is done with it.

@@ -15,7 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir-compat/internal/clients"
+	"weir/compat-tests/internal/clients"
 )
 
 // stepLimit ends the waits of a generated test, which may have broken its own clients.

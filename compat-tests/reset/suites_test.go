@@ -15,9 +15,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	compat "weir-compat"
-	"weir-compat/internal/clients"
-	"weir/testing/testseed"
+	compat "weir/compat-tests"
+	"weir/compat-tests/internal/clients"
+	"weir/internal/testkit/testseed"
 )
 
 // No test can break the next one: after any test and a reset, a probe has the same result as on a new

@@ -13,8 +13,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	compat "weir-compat"
-	"weir-compat/internal/clients"
+	compat "weir/compat-tests"
+	"weir/compat-tests/internal/clients"
 )
 
 // Each client idles on 300 partitions and then works, with the budgets of a container of 128 MiB. In the

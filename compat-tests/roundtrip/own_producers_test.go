@@ -13,8 +13,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	compat "weir-compat"
-	"weir-compat/internal/clients"
+	compat "weir/compat-tests"
+	"weir/compat-tests/internal/clients"
 )
 
 // Every client reads what each of Weir's producers writes by default: a compressible record, and one

@@ -9,8 +9,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	compat "weir-compat"
-	"weir-compat/internal/clients"
+	compat "weir/compat-tests"
+	"weir/compat-tests/internal/clients"
 )
 
 const noRebalanceDelay = "group.initial.rebalance.delay.ms=0"

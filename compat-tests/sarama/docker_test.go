@@ -12,7 +12,7 @@ import (
 	"syscall"
 	"testing"
 
-	compat "weir-compat"
+	compat "weir/compat-tests"
 )
 
 // envSocket names the socket on which the test listens for requests of the docker command.

@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 
-	compat "weir-compat"
+	compat "weir/compat-tests"
 )
 
 // Brokers and controllers with secured listeners are processes of their own. The cluster goes on

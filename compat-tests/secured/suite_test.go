@@ -7,7 +7,7 @@ import (
 	"slices"
 	"testing"
 
-	compat "weir-compat"
+	compat "weir/compat-tests"
 )
 
 func TestMain(m *testing.M) { compat.Main(m) }

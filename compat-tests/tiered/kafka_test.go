@@ -16,7 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/kversion"
 
-	compat "weir-compat"
+	compat "weir/compat-tests"
 )
 
 // startKafka starts Apache Kafka with the store that its own tests use, a folder.

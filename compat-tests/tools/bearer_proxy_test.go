@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	compat "weir-compat"
+	compat "weir/compat-tests"
 )
 
 // tunnel is an HTTP proxy that reaches issuer.test, a name that nobody else knows.

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	compat "weir-compat"
+	compat "weir/compat-tests"
 )
 
 // Kafka's tools and Weir's get a token from an OAuth server, and log in with it: to a broker, and

@@ -12,8 +12,8 @@ import (
 	"testing"
 	"time"
 
-	compat "weir-compat"
-	"weir-compat/internal/manual"
+	compat "weir/compat-tests"
+	"weir/compat-tests/internal/manual"
 )
 
 // Debezium reads a table of PostgreSQL into Weir, with the commands of the recipe.

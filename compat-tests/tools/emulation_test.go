@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	compat "weir-compat"
+	compat "weir/compat-tests"
 )
 
 // Kafka's own tools of today and kcat work with a broker that looks like an earlier release.

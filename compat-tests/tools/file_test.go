@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	compat "weir-compat"
+	compat "weir/compat-tests"
 )
 
 const fileParts = 3

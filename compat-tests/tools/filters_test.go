@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	compat "weir-compat"
+	compat "weir/compat-tests"
 )
 
 // runnable finds examples: a filter or a complete configuration file, followed by commands. Text

@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	compat "weir-compat"
+	compat "weir/compat-tests"
 )
 
 // numbered returns the lines numbered from (inclusive) to to (exclusive).

@@ -10,7 +10,7 @@ import (
 
 	"golang.org/x/net/dns/dnsmessage"
 
-	compat "weir-compat"
+	compat "weir/compat-tests"
 )
 
 const envNamespace = "WEIR_COMPAT_KERBEROS_DIR" // a temporary folder; set in the namespace

@@ -12,7 +12,7 @@ import (
 
 	"github.com/IBM/sarama"
 
-	compat "weir-compat"
+	compat "weir/compat-tests"
 )
 
 // kerberos is a KDC on 127.0.0.1 with the principal alice/admin and that of a broker.

@@ -18,7 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	compat "weir-compat"
+	compat "weir/compat-tests"
 )
 
 // verifiable is a VerifiableConsumer, with the partitions and records that it has reported.

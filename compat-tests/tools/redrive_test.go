@@ -12,7 +12,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	compat "weir-compat"
+	compat "weir/compat-tests"
 )
 
 // The applications fail every record, so a returned record becomes a dead letter again.

@@ -17,8 +17,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	compat "weir-compat"
-	"weir/testing/testseed"
+	compat "weir/compat-tests"
+	"weir/internal/testkit/testseed"
 )
 
 // Classes of Kafka's tools for replicas.

@@ -9,7 +9,7 @@ import (
 	"github.com/IBM/sarama"
 	"github.com/xdg-go/scram"
 
-	compat "weir-compat"
+	compat "weir/compat-tests"
 )
 
 // Each client logs in over TLS with each mechanism that it has.

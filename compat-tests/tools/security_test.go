@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	compat "weir-compat"
+	compat "weir/compat-tests"
 )
 
 const (

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	compat "weir-compat"
+	compat "weir/compat-tests"
 )
 
 // The short commands of weir, such as weir topics, work with Apache Kafka.

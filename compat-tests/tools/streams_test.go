@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	compat "weir-compat"
+	compat "weir/compat-tests"
 )
 
 // A Kafka Streams program with a join and windows ends with the same counts with both group

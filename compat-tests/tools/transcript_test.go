@@ -16,7 +16,7 @@ import (
 	"testing"
 	"time"
 
-	compat "weir-compat"
+	compat "weir/compat-tests"
 )
 
 var rewrite = flag.Bool("rewrite", false, "write testdata; only if Apache Kafka is under test")

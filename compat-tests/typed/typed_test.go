@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	compat "weir-compat"
+	compat "weir/compat-tests"
 )
 
 func TestMain(m *testing.M) { compat.Main(m) }

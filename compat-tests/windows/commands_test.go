@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	compat "weir-compat"
+	compat "weir/compat-tests"
 )
 
 // A branch starts, and has the records of its source.

@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	compat "weir-compat"
+	compat "weir/compat-tests"
 )
 
 // Topics keep their records apart although Windows ignores case, reserves the names of devices, and

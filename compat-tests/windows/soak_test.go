@@ -16,8 +16,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	compat "weir-compat"
-	"weir/testing/testseed"
+	compat "weir/compat-tests"
+	"weir/internal/testkit/testseed"
 )
 
 // Java, kcat and franz-go write at the same time, while the broker is killed every few seconds.

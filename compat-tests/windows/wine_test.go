@@ -10,7 +10,7 @@ import (
 	"sync"
 	"testing"
 
-	compat "weir-compat"
+	compat "weir/compat-tests"
 )
 
 // wine runs Windows programs.

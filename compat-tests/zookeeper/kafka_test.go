@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	compat "weir-compat"
+	compat "weir/compat-tests"
 )
 
 // shell runs a command of ZooKeeper's own client.

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	compat "weir-compat"
+	compat "weir/compat-tests"
 )
 
 const jar = "/usr/share/java/zookeeper.jar"

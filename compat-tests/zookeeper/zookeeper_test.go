@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	compat "weir-compat"
+	compat "weir/compat-tests"
 )
 
 func TestCluster(t *testing.T) {

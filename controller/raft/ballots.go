@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"weir/internal/syserr"
+	"weir/internal/sys/syserr"
 
 	"github.com/hashicorp/raft"
 )

@@ -15,7 +15,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"weir/controller"
-	"weir/testing/testseed"
+	"weir/internal/testkit/testseed"
 )
 
 func readFile(t testing.TB, path string) []byte {

@@ -13,8 +13,8 @@ import (
 	"github.com/hashicorp/raft"
 	"github.com/tidwall/wal"
 
-	"weir/internal/descriptor"
-	"weir/internal/syserr"
+	"weir/internal/sys/descriptor"
+	"weir/internal/sys/syserr"
 	"weir/wal/vfs"
 )
 

@@ -9,7 +9,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"weir/internal/nodehealth"
+	"weir/internal/report/nodehealth"
 	"weir/wal/vfs"
 )
 

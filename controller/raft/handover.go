@@ -11,8 +11,8 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"weir/internal/steady"
-	"weir/internal/succession"
+	"weir/controller/succession"
+	"weir/internal/sys/steady"
 )
 
 // This file moves the role of the active controller, for all reasons: a shutdown, a full or hung disk, an

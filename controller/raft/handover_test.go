@@ -12,7 +12,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"weir/controller"
-	"weir/internal/succession"
+	"weir/controller/succession"
 )
 
 // A leader under load waits for its successor to catch up. Otherwise the successor would lose.

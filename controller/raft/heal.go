@@ -9,7 +9,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"weir/internal/slowlock"
+	"weir/internal/sys/slowlock"
 )
 
 // A leader reads old entries and snapshots only for nodes that lag, and can find damage then. Its

@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/controller"
-	"weir/internal/steady"
+	"weir/internal/sys/steady"
 	"weir/protocol"
 )
 

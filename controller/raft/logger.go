@@ -7,7 +7,7 @@ import (
 	"log/slog"
 	"time"
 
-	"weir/internal/repeats"
+	"weir/internal/text/repeats"
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"

@@ -14,8 +14,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"weir/internal/descriptor"
-	"weir/internal/nodehealth"
+	"weir/internal/report/nodehealth"
+	"weir/internal/sys/descriptor"
 	"weir/wal/vfs"
 
 	"github.com/hashicorp/raft"

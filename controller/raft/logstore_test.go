@@ -13,8 +13,8 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"weir/internal/testenv"
-	"weir/testing/testseed"
+	"weir/internal/testkit/testenv"
+	"weir/internal/testkit/testseed"
 )
 
 func testLog(t testing.TB, dir string) *logStore {

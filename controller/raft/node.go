@@ -18,8 +18,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/controller"
-	"weir/internal/nodehealth"
-	"weir/internal/succession"
+	"weir/controller/succession"
+	"weir/internal/report/nodehealth"
 	"weir/protocol"
 	"weir/wal/vfs"
 )

@@ -8,7 +8,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"weir/internal/steady"
+	"weir/internal/sys/steady"
 )
 
 // The library sends each follower the commit index every commitTimeout, also if nothing has changed.

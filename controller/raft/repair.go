@@ -12,7 +12,7 @@ import (
 	"strings"
 	"time"
 
-	"weir/internal/syserr"
+	"weir/internal/sys/syserr"
 	"weir/wal/vfs"
 
 	"github.com/tidwall/wal"

@@ -11,7 +11,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"weir/controller"
-	"weir/internal/remedy"
+	"weir/internal/text/remedy"
 )
 
 // A restored voter has forgotten entries that it has acknowledged, so a majority of such voters would begin a

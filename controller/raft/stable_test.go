@@ -7,7 +7,7 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"weir/internal/syserr"
+	"weir/internal/sys/syserr"
 	"weir/wal/vfs"
 )
 

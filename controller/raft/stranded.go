@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"weir/controller"
-	"weir/internal/offline"
+	"weir/internal/report/offline"
 )
 
 // strandedDelay is how long partitions must stay stranded before that is logged. An election can need

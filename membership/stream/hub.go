@@ -12,7 +12,7 @@ import (
 	"sync"
 	"time"
 
-	"weir/internal/handshake"
+	"weir/internal/net/handshake"
 )
 
 // Config configures a Hub.

@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"weir/internal/handshake"
+	"weir/internal/net/handshake"
 )
 
 // Listener passes the accepted streams of one kind to a library that needs a net.Listener.

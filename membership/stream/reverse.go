@@ -13,7 +13,7 @@ import (
 	"sync"
 	"time"
 
-	"weir/internal/handshake"
+	"weir/internal/net/handshake"
 )
 
 // A node with Identity.CannotDial opens its streams to another node on Reverse streams, which the

@@ -12,8 +12,8 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/testwait"
-	"weir/testing/testseed"
+	"weir/internal/testkit/testseed"
+	"weir/internal/testkit/testwait"
 )
 
 const patience = time.Minute

@@ -6,8 +6,8 @@ import (
 	"sync"
 	"weak"
 
-	"weir/internal/budget"
-	"weir/internal/buffer"
+	"weir/internal/sys/budget"
+	"weir/internal/sys/buffer"
 )
 
 // While decompressed records are examined, they are held in memory as a whole. This memory is

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"testing"
 
-	"weir/internal/budget"
+	"weir/internal/sys/budget"
 )
 
 func TestDecompressWithinAPool(t *testing.T) {

@@ -7,8 +7,8 @@ import (
 	"math/rand/v2"
 	"testing"
 
+	"weir/internal/testkit/testseed"
 	"weir/protocol"
-	"weir/testing/testseed"
 )
 
 func filterBatch(codec Codec, appendTime bool) Batch {

@@ -11,7 +11,7 @@ import (
 	"slices"
 	"testing"
 
-	"weir/testing/testseed"
+	"weir/internal/testkit/testseed"
 )
 
 // deflateTexts returns data for which encoders write all kinds of blocks, codes and matches.

@@ -6,8 +6,8 @@ import (
 	"runtime/debug"
 	"testing"
 
-	"weir/internal/testenv"
-	"weir/internal/testheap"
+	"weir/internal/testkit/testenv"
+	"weir/internal/testkit/testheap"
 )
 
 // Only what the caller changes is different in a rewritten batch, with every codec.

@@ -6,7 +6,7 @@ import (
 	"math"
 	"strings"
 
-	"weir/internal/budget"
+	"weir/internal/sys/budget"
 	"weir/protocol"
 )
 

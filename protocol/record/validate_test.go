@@ -9,8 +9,8 @@ import (
 	"sync"
 	"testing"
 
+	"weir/internal/testkit/testseed"
 	"weir/protocol"
-	"weir/testing/testseed"
 )
 
 // made returns a batch of n records with keys. Their timestamps are one second apart, starting at

@@ -8,7 +8,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"weir/internal/lazyregexp"
+	"weir/internal/text/lazyregexp"
 	"weir/proxy/filter"
 	"weir/proxy/filter/access"
 	"weir/proxy/filter/encrypt"

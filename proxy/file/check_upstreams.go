@@ -14,7 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"go.yaml.in/yaml/v3"
 
-	"weir/internal/syserr"
+	"weir/internal/sys/syserr"
 	"weir/protocol"
 	"weir/proxy"
 	"weir/security"

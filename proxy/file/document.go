@@ -8,7 +8,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"weir/internal/textfile"
+	"weir/internal/text/textfile"
 )
 
 // onlyDocument returns the YAML document of a text. A second one is an error, as are aliases.

@@ -13,8 +13,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/broker/brokertest"
-	"weir/internal/balance"
-	"weir/internal/scrub"
+	"weir/internal/report/balance"
+	"weir/internal/report/scrub"
 	"weir/protocol"
 	"weir/proxy"
 )

@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"weir/config"
-	"weir/internal/demand"
-	"weir/internal/lazyregexp"
-	"weir/internal/spelling"
+	"weir/config/demand"
+	"weir/internal/text/lazyregexp"
+	"weir/internal/text/spelling"
 	"weir/security"
 	"weir/security/connect"
 	"weir/security/jaas"

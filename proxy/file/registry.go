@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"strings"
 
-	"weir/internal/weburl"
-	"weir/registry/remote"
+	"weir/internal/text/weburl"
+	"weir/schema/remote"
 	"weir/security"
 )
 

@@ -23,14 +23,14 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
 	"weir/broker/brokertest"
-	"weir/internal/testenv"
-	"weir/internal/testport"
-	"weir/internal/testwait"
+	"weir/internal/testkit/testenv"
+	"weir/internal/testkit/testport"
+	"weir/internal/testkit/testseed"
+	"weir/internal/testkit/testwait"
 	"weir/proxy"
 	"weir/security"
 	"weir/security/connect"
 	"weir/security/securitytest"
-	"weir/testing/testseed"
 )
 
 // No client receives a record or a field that the current rules hide from it, whichever session it

@@ -10,8 +10,8 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"weir/internal/lazyregexp"
-	"weir/internal/textfile"
+	"weir/internal/text/lazyregexp"
+	"weir/internal/text/textfile"
 	"weir/proxy"
 	"weir/security"
 	"weir/security/ldap"

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"weir/internal/steady"
+	"weir/internal/sys/steady"
 	"weir/proxy"
 	"weir/proxy/filter"
 )

@@ -3,7 +3,7 @@ package filter
 import (
 	"context"
 
-	"weir/internal/buffer"
+	"weir/internal/sys/buffer"
 )
 
 // Memory is what a filter takes from the memory of the proxy if a request grows by much. The proxy

@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"weir/internal/budget"
+	"weir/internal/sys/budget"
 )
 
 // DefaultRoom is the default limit for frames that wait to be written, in bytes.

@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"weir/testing/testseed"
+	"weir/internal/testkit/testseed"
 )
 
 // file is an in-memory file that may be slow or fail.

@@ -6,8 +6,8 @@ import (
 	"net"
 	"sync"
 
-	"weir/internal/buffer"
-	"weir/proxy/apis"
+	"weir/internal/sys/buffer"
+	"weir/proxy/internal/apis"
 )
 
 // headBytes is how much is kept of a frame that is left out. Of a request that is the API key, the

@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"strings"
 
-	"weir/internal/lazyregexp"
+	"weir/internal/text/lazyregexp"
 )
 
 // Resource is a kind of resource (org.apache.kafka.common.resource.ResourceType).

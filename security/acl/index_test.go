@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"weir/testing/testseed"
+	"weir/internal/testkit/testseed"
 )
 
 // naive decides by looking at every binding.

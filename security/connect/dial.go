@@ -7,7 +7,7 @@ import (
 	"net"
 	"time"
 
-	"weir/internal/handshake"
+	"weir/internal/net/handshake"
 	"weir/security"
 )
 

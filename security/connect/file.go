@@ -10,8 +10,8 @@ import (
 	"strings"
 
 	"weir/config"
-	"weir/internal/spelling"
-	"weir/internal/textfile"
+	"weir/internal/text/spelling"
+	"weir/internal/text/textfile"
 )
 
 // Properties are the configs of a Kafka client, by name.

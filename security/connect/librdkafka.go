@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"weir/config"
-	"weir/internal/lazyregexp"
+	"weir/internal/text/lazyregexp"
 	"weir/security"
 	"weir/security/jaas"
 	"weir/security/sasl"

@@ -7,7 +7,7 @@ import (
 	"regexp"
 	"strings"
 
-	"weir/internal/lazyregexp"
+	"weir/internal/text/lazyregexp"
 )
 
 // envProvider is Kafka's config provider for environment variables (KIP-887).

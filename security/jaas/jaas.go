@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"weir/internal/lazyregexp"
-	"weir/internal/textfile"
+	"weir/internal/text/lazyregexp"
+	"weir/internal/text/textfile"
 )
 
 // The supported login modules, by their Java class names.

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"weir/testing/testseed"
+	"weir/internal/testkit/testseed"
 
 	"github.com/oiweiwei/gokrb5.fork/v9/crypto"
 	"github.com/oiweiwei/gokrb5.fork/v9/iana/etypeID"

@@ -12,7 +12,7 @@ import (
 	"slices"
 	"strings"
 
-	"weir/internal/textfile"
+	"weir/internal/text/textfile"
 )
 
 // The errors of PEMKeys for an encrypted key. They name Kafka's setting.

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/testport"
+	"weir/internal/testkit/testport"
 	"weir/security"
 	"weir/security/securitytest"
 )

@@ -8,7 +8,7 @@ import (
 	"github.com/go-ldap/ldap/v3"
 	"golang.org/x/text/unicode/norm"
 
-	"weir/internal/lazyregexp"
+	"weir/internal/text/lazyregexp"
 )
 
 // A directory ignores the case of a name, spaces around it, and more (RFC 4518). A user with

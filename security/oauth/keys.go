@@ -17,8 +17,8 @@ import (
 
 	"github.com/go-jose/go-jose/v4"
 
-	"weir/internal/steady"
-	"weir/internal/weburl"
+	"weir/internal/sys/steady"
+	"weir/internal/text/weburl"
 )
 
 // Keys has the public keys of a token issuer. It is safe for concurrent use.

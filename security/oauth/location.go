@@ -4,7 +4,7 @@ import (
 	"errors"
 	"net/url"
 
-	"weir/internal/weburl"
+	"weir/internal/text/weburl"
 )
 
 // parseLocation parses the URL of a set of keys. The scheme of the result is file, http or https.

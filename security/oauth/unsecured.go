@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"strings"
 
-	"weir/internal/lazyregexp"
+	"weir/internal/text/lazyregexp"
 	"weir/security/sasl"
 )
 

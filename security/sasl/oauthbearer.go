@@ -5,7 +5,7 @@ import (
 	"errors"
 	"strings"
 
-	"weir/internal/lazyregexp"
+	"weir/internal/text/lazyregexp"
 )
 
 // TokenCheck validates a bearer token and returns its user. If the error is a *TokenError, the

@@ -16,7 +16,7 @@ import (
 	"strings"
 	"time"
 
-	"weir/internal/weburl"
+	"weir/internal/text/weburl"
 	"weir/security"
 )
 

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"weir/internal/weburl"
+	"weir/internal/text/weburl"
 	"weir/security"
 	"weir/security/jaas"
 )

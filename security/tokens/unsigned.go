@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"weir/internal/lazyregexp"
+	"weir/internal/text/lazyregexp"
 )
 
 // ErrUnsigned reports a login module without the options of an unsigned token.

@@ -9,7 +9,7 @@ import (
 	"syscall"
 	"testing"
 
-	"weir/testing/testseed"
+	"weir/internal/testkit/testseed"
 )
 
 func TestFail(t *testing.T) {

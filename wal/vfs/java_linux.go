@@ -3,7 +3,7 @@ package vfs
 import (
 	"os"
 
-	"weir/internal/syserr"
+	"weir/internal/sys/syserr"
 
 	"golang.org/x/sys/unix"
 )

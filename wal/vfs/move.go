@@ -6,7 +6,7 @@ import (
 	"path/filepath"
 	"slices"
 
-	"weir/internal/syserr"
+	"weir/internal/sys/syserr"
 )
 
 // Move is like fsys.Rename, but also moves a directory that is part of a container's image, which

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"weir/internal/descriptor"
+	"weir/internal/sys/descriptor"
 )
 
 // OS is the file system of the operating system. While the process is out of descriptors, its

@@ -10,9 +10,9 @@ import (
 	"os"
 	"syscall"
 
-	"weir/internal/budget"
-	"weir/internal/descriptor"
-	"weir/internal/syserr"
+	"weir/internal/sys/budget"
+	"weir/internal/sys/descriptor"
+	"weir/internal/sys/syserr"
 )
 
 // systemPath returns name, because only Windows reserves names.

@@ -7,7 +7,7 @@ import (
 	"syscall"
 	"testing"
 
-	"weir/internal/budget"
+	"weir/internal/sys/budget"
 )
 
 // TestLockWithForkedProcess closes a lock while a process that was just forked still has a copy of

@@ -9,7 +9,7 @@ import (
 
 	"golang.org/x/sys/windows"
 
-	"weir/internal/syserr"
+	"weir/internal/sys/syserr"
 )
 
 // SyncDir does nothing: Windows cannot flush a directory, and NTFS keeps a journal of names.

@@ -3,7 +3,7 @@ package vfs
 import (
 	"os"
 
-	"weir/internal/descriptor"
+	"weir/internal/sys/descriptor"
 )
 
 // ReadFile returns the contents of a file. It waits while the process is out of descriptors.

@@ -6,7 +6,7 @@ import (
 	"os"
 	"syscall"
 
-	"weir/internal/syserr"
+	"weir/internal/sys/syserr"
 )
 
 func lockShared(f *os.File) error {

@@ -9,7 +9,7 @@ import (
 	"sync"
 	"syscall"
 
-	"weir/internal/syserr"
+	"weir/internal/sys/syserr"
 )
 
 // WindowsRules returns a file system for tests on Linux that refuses what Windows refuses:

@@ -5,7 +5,7 @@ import (
 	"io"
 	"io/fs"
 
-	"weir/internal/syserr"
+	"weir/internal/sys/syserr"
 )
 
 // ErrLocked is wrapped by the error of FS.Lock if another process holds the lock.

@@ -5,7 +5,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"weir/internal/syserr"
+	"weir/internal/sys/syserr"
 )
 
 // WriteBack starts to write n bytes at off to the disk, and waits for the bytes before off. It makes

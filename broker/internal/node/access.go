@@ -8,15 +8,15 @@ import (
 	"strings"
 	"sync/atomic"
 
-	"weir/broker/api"
-	"weir/broker/logging"
-	"weir/broker/login"
-	"weir/broker/quorum"
-	"weir/broker/registration"
-	"weir/broker/rpc"
-	"weir/broker/server"
+	"weir/broker/internal/cluster/quorum"
+	"weir/broker/internal/cluster/registration"
+	"weir/broker/internal/cluster/rpc"
+	"weir/broker/internal/request/api"
+	"weir/broker/internal/request/logging"
+	"weir/broker/internal/request/login"
+	"weir/broker/internal/request/server"
 	"weir/controller/raft"
-	"weir/internal/nodehealth"
+	"weir/internal/report/nodehealth"
 )
 
 // Slot has the latest run of a broker. A handle embeds it, so that packages below broker reach the

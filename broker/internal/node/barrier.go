@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"weir/controller"
-	"weir/internal/barrier"
+	"weir/internal/report/barrier"
 )
 
 // AwaitMetadata is the barrier for nodes in this process. nodes may return others at each call.

@@ -11,14 +11,14 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/broker/api"
-	"weir/broker/branch"
-	"weir/broker/partition"
-	"weir/broker/remotelog"
+	"weir/broker/internal/coordinator/group"
+	"weir/broker/internal/remote/branch"
+	"weir/broker/internal/replication/partition"
+	"weir/broker/internal/replication/remotelog"
+	"weir/broker/internal/request/api"
 	"weir/config"
 	"weir/controller"
-	"weir/coordinator/group"
-	"weir/internal/remedy"
+	"weir/internal/text/remedy"
 )
 
 // branched is the source of a broker that shows the topics of a source cluster. It knows which topics of

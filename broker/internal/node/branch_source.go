@@ -7,11 +7,11 @@ import (
 	"strings"
 	"time"
 
-	"weir/broker/branch"
-	"weir/broker/source"
+	"weir/broker/internal/remote/branch"
+	"weir/broker/internal/remote/source"
 	"weir/config"
-	"weir/internal/cmdline"
-	"weir/internal/remedy"
+	"weir/internal/text/cmdline"
+	"weir/internal/text/remedy"
 	"weir/security/connect"
 	"weir/wal/vfs"
 )

@@ -10,14 +10,14 @@ import (
 	"time"
 
 	"weir/broker/fault"
-	"weir/broker/internal/lineage"
+	"weir/broker/internal/cluster/lineage"
+	"weir/broker/internal/request/stale"
 	"weir/broker/otel"
-	"weir/broker/stale"
 	"weir/broker/trace"
 	"weir/config"
 	"weir/controller/raft"
-	"weir/internal/budget"
-	"weir/internal/resolve"
+	"weir/internal/net/resolve"
+	"weir/internal/sys/budget"
 	"weir/protocol"
 	"weir/wal/vfs"
 )

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"weir/controller"
-	"weir/internal/steady"
+	"weir/internal/sys/steady"
 )
 
 func (st *storage) view() controller.StorageView {

@@ -4,12 +4,12 @@ import (
 	"context"
 	"time"
 
-	"weir/broker/api"
-	"weir/broker/bootstrap"
+	"weir/broker/internal/cluster/bootstrap"
+	"weir/broker/internal/request/api"
 	"weir/controller"
 	"weir/controller/raft"
-	"weir/internal/resolve"
-	"weir/internal/steady"
+	"weir/internal/net/resolve"
+	"weir/internal/sys/steady"
 	"weir/security/acl"
 )
 

@@ -1,8 +1,8 @@
 package node
 
 import (
-	"weir/broker/coordinators"
-	"weir/broker/liveness"
+	"weir/broker/internal/cluster/liveness"
+	"weir/broker/internal/request/coordinators"
 	"weir/protocol"
 )
 

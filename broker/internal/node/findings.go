@@ -8,10 +8,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/broker/api"
-	"weir/broker/observer"
-	"weir/broker/rpc"
-	"weir/internal/findings"
+	"weir/broker/internal/cluster/rpc"
+	"weir/broker/internal/request/api"
+	"weir/broker/internal/request/observer"
+	"weir/internal/report/findings"
 	"weir/membership/stream"
 )
 

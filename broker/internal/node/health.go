@@ -6,11 +6,11 @@ import (
 	"os"
 	"slices"
 
-	"weir/broker/replica"
-	"weir/broker/status"
+	"weir/broker/internal/replication/replica"
 	"weir/controller"
-	"weir/internal/nodehealth"
-	"weir/internal/reach"
+	"weir/internal/report/nodehealth"
+	"weir/internal/report/reach"
+	"weir/internal/report/status"
 	"weir/wal/vfs"
 )
 

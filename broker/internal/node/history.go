@@ -6,10 +6,10 @@ import (
 	"fmt"
 	"slices"
 
-	"weir/broker/quorum"
+	"weir/broker/internal/cluster/quorum"
 	"weir/controller"
 	"weir/controller/raft"
-	"weir/internal/remedy"
+	"weir/internal/text/remedy"
 )
 
 // checkMarks returns an error if the logs were written with metadata that img lacks. img must have everything

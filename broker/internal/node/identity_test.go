@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"weir/broker"
-	"weir/broker/internal/dirguard"
+	"weir/broker/internal/node/dirguard"
 	"weir/config"
 )
 

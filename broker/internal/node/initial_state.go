@@ -11,9 +11,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/broker/fixtures"
-	"weir/broker/partition"
-	"weir/broker/replica"
+	"weir/broker/internal/node/fixtures"
+	"weir/broker/internal/replication/partition"
+	"weir/broker/internal/replication/replica"
 	"weir/config"
 	"weir/controller"
 	"weir/protocol"

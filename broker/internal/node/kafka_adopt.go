@@ -5,7 +5,7 @@ import (
 	"errors"
 	"fmt"
 
-	"weir/broker/kafkadata"
+	"weir/broker/internal/remote/kafkadata"
 )
 
 // KafkaFiles has the fields of broker.KafkaFiles.

@@ -12,8 +12,8 @@ import (
 	"strings"
 	"time"
 
-	"weir/broker/kafkadata"
-	"weir/broker/rpc"
+	"weir/broker/internal/cluster/rpc"
+	"weir/broker/internal/remote/kafkadata"
 	"weir/membership/stream"
 )
 

@@ -8,9 +8,9 @@ import (
 	"sync"
 	"time"
 
-	"weir/broker/bootstrap"
-	"weir/broker/kafkadata"
-	"weir/broker/rpc"
+	"weir/broker/internal/cluster/bootstrap"
+	"weir/broker/internal/cluster/rpc"
+	"weir/broker/internal/remote/kafkadata"
 )
 
 // brokerReports has what the brokers without the role of a controller have of Kafka's data.

@@ -4,13 +4,13 @@ import (
 	"fmt"
 	"slices"
 
-	"weir/broker/bootstrap"
 	"weir/broker/datadir"
-	"weir/broker/internal/lineage"
-	"weir/broker/rpc"
+	"weir/broker/internal/cluster/bootstrap"
+	"weir/broker/internal/cluster/lineage"
+	"weir/broker/internal/cluster/rpc"
 	"weir/controller"
-	"weir/internal/remedy"
-	"weir/internal/resolve"
+	"weir/internal/net/resolve"
+	"weir/internal/text/remedy"
 )
 
 func (st *storage) aside() datadir.Aside { return datadir.Aside{FS: st.cfg.FS, Settings: st.settings} }

@@ -7,7 +7,7 @@ import (
 
 	"weir/broker/datadir"
 	"weir/controller"
-	"weir/internal/steady"
+	"weir/internal/sys/steady"
 	"weir/wal"
 )
 

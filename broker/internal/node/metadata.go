@@ -12,21 +12,21 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/broker/bootstrap"
 	"weir/broker/datadir"
-	"weir/broker/forward"
-	"weir/broker/liveness"
-	"weir/broker/logging"
-	"weir/broker/quorum"
-	"weir/broker/registration"
-	"weir/broker/rpc"
-	"weir/broker/server"
+	"weir/broker/internal/cluster/bootstrap"
+	"weir/broker/internal/cluster/forward"
+	"weir/broker/internal/cluster/liveness"
+	"weir/broker/internal/cluster/quorum"
+	"weir/broker/internal/cluster/registration"
+	"weir/broker/internal/cluster/rpc"
+	"weir/broker/internal/request/logging"
+	"weir/broker/internal/request/server"
 	"weir/config"
 	"weir/controller"
 	"weir/controller/raft"
-	"weir/internal/nodehealth"
-	"weir/internal/remedy"
-	"weir/internal/succession"
+	"weir/controller/succession"
+	"weir/internal/report/nodehealth"
+	"weir/internal/text/remedy"
 )
 
 // startMetadata starts this node's part of the metadata quorum, and waits until it has the metadata

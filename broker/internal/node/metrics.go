@@ -5,8 +5,8 @@ import (
 	"io"
 	"time"
 
+	"weir/broker/internal/request/telemetry"
 	"weir/broker/metrics"
-	"weir/broker/telemetry"
 	"weir/protocol"
 )
 

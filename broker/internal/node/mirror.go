@@ -5,8 +5,8 @@ import (
 	"sync"
 	"time"
 
-	"weir/broker/mirror"
-	"weir/broker/source"
+	"weir/broker/internal/remote/mirror"
+	"weir/broker/internal/remote/source"
 )
 
 // newFollower returns the part that follows another cluster, if branch.follow names one.

@@ -8,8 +8,8 @@ import (
 	"sync/atomic"
 
 	"weir/broker/metrics"
-	"weir/internal/audit"
-	"weir/internal/slowlock"
+	"weir/internal/report/audit"
+	"weir/internal/sys/slowlock"
 )
 
 // Node is one run of a broker, from its start to its stop. Its methods may be called by any goroutine.

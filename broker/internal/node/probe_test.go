@@ -6,8 +6,8 @@ import (
 	"testing"
 
 	"weir/broker"
-	"weir/broker/internal/testbed"
-	"weir/internal/testwait"
+	"weir/broker/internal/tests/testbed"
+	"weir/internal/testkit/testwait"
 )
 
 // The storage tests drive the probes themselves. This package leaves that to the brokers.

@@ -6,8 +6,8 @@ import (
 	"net"
 	"time"
 
-	"weir/broker/quorum"
-	"weir/broker/recovery"
+	"weir/broker/internal/cluster/quorum"
+	"weir/broker/internal/cluster/recovery"
 	"weir/controller/raft"
 	"weir/protocol"
 )

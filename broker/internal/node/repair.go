@@ -7,9 +7,9 @@ import (
 	"errors"
 	"fmt"
 
-	"weir/broker/partition"
-	"weir/broker/rpc"
-	"weir/internal/nodehealth"
+	"weir/broker/internal/cluster/rpc"
+	"weir/broker/internal/replication/partition"
+	"weir/internal/report/nodehealth"
 	"weir/membership/stream"
 	"weir/protocol"
 )

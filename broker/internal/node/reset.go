@@ -8,11 +8,11 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/broker/api"
-	"weir/broker/coordinators"
-	"weir/broker/stale"
+	"weir/broker/internal/coordinator/group"
+	"weir/broker/internal/request/api"
+	"weir/broker/internal/request/coordinators"
+	"weir/broker/internal/request/stale"
 	"weir/controller"
-	"weir/coordinator/group"
 	"weir/protocol"
 )
 

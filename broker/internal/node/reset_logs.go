@@ -7,11 +7,11 @@ import (
 	"math"
 	"sync"
 
-	"weir/broker/partition"
-	"weir/broker/stale"
+	"weir/broker/internal/replication/partition"
+	"weir/broker/internal/request/stale"
 	"weir/controller"
 	"weir/protocol/record"
-	"weir/registry/state"
+	"weir/schema/state"
 )
 
 // describeSurvivors adds the members of the broker's groups, including those that may still reconnect, and their assignments.

@@ -6,7 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/broker/tier"
+	"weir/broker/internal/remote/tier"
 	"weir/controller"
 )
 

@@ -7,9 +7,9 @@ import (
 	"slices"
 	"sync"
 
-	"weir/broker/login"
-	"weir/broker/quorum"
-	"weir/broker/recovery"
+	"weir/broker/internal/cluster/quorum"
+	"weir/broker/internal/cluster/recovery"
+	"weir/broker/internal/request/login"
 	"weir/controller"
 	"weir/controller/raft"
 	"weir/membership/stream"

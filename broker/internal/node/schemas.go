@@ -4,10 +4,10 @@ import (
 	"log/slog"
 	"net/http"
 
-	"weir/broker/api"
+	"weir/broker/internal/request/api"
 	"weir/config"
-	"weir/registry/lookup"
-	"weir/registry/remote"
+	"weir/schema/lookup"
+	"weir/schema/remote"
 )
 
 // connectSchemaRegistry gives a server a client of the registry that knows the schema ids in records, if

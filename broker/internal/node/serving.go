@@ -5,15 +5,15 @@ import (
 	"slices"
 	"sync/atomic"
 
-	"weir/broker/api"
-	"weir/broker/coordinators"
-	"weir/broker/login"
+	"weir/broker/internal/remote/mirror"
+	"weir/broker/internal/request/api"
+	"weir/broker/internal/request/coordinators"
+	"weir/broker/internal/request/login"
+	"weir/broker/internal/request/server"
 	"weir/broker/metrics"
-	"weir/broker/mirror"
-	"weir/broker/peer"
-	"weir/broker/server"
 	"weir/config"
 	"weir/controller"
+	"weir/internal/net/peer"
 	"weir/membership/stream"
 )
 

@@ -5,9 +5,9 @@ import (
 	"encoding/json"
 	"errors"
 
-	"weir/broker/coordinators"
-	"weir/broker/quorum"
-	"weir/broker/rpc"
+	"weir/broker/internal/cluster/quorum"
+	"weir/broker/internal/cluster/rpc"
+	"weir/broker/internal/request/coordinators"
 	"weir/membership/stream"
 )
 

@@ -6,9 +6,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/broker/api"
-	"weir/broker/partition"
-	"weir/broker/remotelog"
+	"weir/broker/internal/replication/partition"
+	"weir/broker/internal/replication/remotelog"
+	"weir/broker/internal/request/api"
 	"weir/controller"
 	"weir/controller/raft"
 )

@@ -5,8 +5,8 @@ import (
 	"context"
 	"errors"
 
-	"weir/broker/bootstrap"
-	"weir/broker/internal/dirguard"
+	"weir/broker/internal/cluster/bootstrap"
+	"weir/broker/internal/node/dirguard"
 	"weir/controller"
 )
 

@@ -7,7 +7,7 @@ import (
 
 	"weir/broker"
 	"weir/broker/internal/node"
-	"weir/broker/status"
+	"weir/internal/report/status"
 )
 
 // A broker with outdated metadata closes the connections of clients, but still reports its health.

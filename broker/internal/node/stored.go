@@ -6,9 +6,9 @@ import (
 	"fmt"
 	"io/fs"
 
-	"weir/broker/branch"
-	"weir/broker/kafkadata"
-	"weir/broker/replica"
+	"weir/broker/internal/remote/branch"
+	"weir/broker/internal/remote/kafkadata"
+	"weir/broker/internal/replication/replica"
 	"weir/controller"
 	"weir/controller/raft"
 )

@@ -7,12 +7,12 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/broker/logging"
-	"weir/broker/partition"
-	"weir/broker/remotelog"
-	"weir/broker/tier"
-	"weir/broker/tier/folder"
-	"weir/broker/tier/s3"
+	"weir/broker/internal/remote/tier"
+	"weir/broker/internal/remote/tier/folder"
+	"weir/broker/internal/remote/tier/s3"
+	"weir/broker/internal/replication/partition"
+	"weir/broker/internal/replication/remotelog"
+	"weir/broker/internal/request/logging"
 	"weir/controller"
 )
 

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"time"
 
-	"weir/internal/remedy"
-	"weir/internal/steady"
+	"weir/internal/sys/steady"
+	"weir/internal/text/remedy"
 )
 
 const votersConfig = "controller.quorum.voters"

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"weir/broker/internal/meeting"
+	"weir/broker/internal/cluster/meeting"
 	"weir/controller"
 	"weir/controller/raft"
 )

@@ -16,7 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	compat "weir-compat"
+	compat "weir/compat-tests"
 )
 
 // Target is a cluster or a proxy.

@@ -14,8 +14,8 @@ import (
 	"strings"
 	"testing"
 
-	compat "weir-compat"
-	"weir-compat/internal/packages"
+	compat "weir/compat-tests"
+	"weir/compat-tests/internal/packages"
 )
 
 //go:embed drivers/Driver.java drivers/pom.xml drivers/*.py drivers/*.js

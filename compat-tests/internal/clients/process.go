@@ -12,7 +12,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	compat "weir-compat"
+	compat "weir/compat-tests"
 )
 
 // process is a running driver or kcat.

@@ -10,8 +10,8 @@ import (
 	"path/filepath"
 	"testing"
 
-	compat "weir-compat"
-	"weir-compat/internal/packages"
+	compat "weir/compat-tests"
+	"weir/compat-tests/internal/packages"
 )
 
 // Serializer is a row of the table of serializers.

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"testing"
 
-	"weir-compat/internal/packages"
+	"weir/compat-tests/internal/packages"
 )
 
 // Client is a row of the table.

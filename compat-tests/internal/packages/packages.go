@@ -10,7 +10,7 @@ import (
 	"sync"
 	"testing"
 
-	compat "weir-compat"
+	compat "weir/compat-tests"
 )
 
 // The client libraries, as arguments of Pip and NPM.

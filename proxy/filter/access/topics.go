@@ -6,7 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/findings"
+	"weir/internal/report/findings"
 	"weir/protocol"
 	"weir/proxy/filter"
 )

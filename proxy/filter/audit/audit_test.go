@@ -12,7 +12,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/testenv"
+	"weir/internal/testkit/testenv"
 	"weir/protocol"
 	"weir/proxy/filter"
 )

@@ -22,7 +22,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 
 	"weir/broker/brokertest"
-	"weir/internal/testwait"
+	"weir/internal/testkit/testwait"
 	"weir/proxy"
 	"weir/proxy/filter"
 	"weir/security"

@@ -10,7 +10,7 @@ import (
 	"os"
 	"strings"
 
-	"weir/internal/weburl"
+	"weir/internal/text/weburl"
 )
 
 // azureMachine is where the machines of Azure get the tokens of their managed identity.

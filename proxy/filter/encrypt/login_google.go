@@ -17,7 +17,7 @@ import (
 	"strings"
 	"time"
 
-	"weir/internal/weburl"
+	"weir/internal/text/weburl"
 	"weir/security/keystore"
 )
 

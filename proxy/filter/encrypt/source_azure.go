@@ -11,8 +11,8 @@ import (
 	"path"
 	"strings"
 
-	"weir/internal/lazyregexp"
-	"weir/internal/weburl"
+	"weir/internal/text/lazyregexp"
+	"weir/internal/text/weburl"
 )
 
 // AzureConfig configures Azure Key Vault as the source of keys.

@@ -10,7 +10,7 @@ import (
 	"fmt"
 	"strings"
 
-	"weir/internal/textfile"
+	"weir/internal/text/textfile"
 )
 
 // fileSource derives data keys from keys of a file. The wrapped form of a data key is the id of the

@@ -10,8 +10,8 @@ import (
 	"net/url"
 	"strings"
 
-	"weir/internal/lazyregexp"
-	"weir/internal/weburl"
+	"weir/internal/text/lazyregexp"
+	"weir/internal/text/weburl"
 )
 
 // GoogleConfig configures Google Cloud KMS as the source of keys.

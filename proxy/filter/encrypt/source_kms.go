@@ -21,7 +21,7 @@ import (
 	"github.com/aws/smithy-go"
 	smithyhttp "github.com/aws/smithy-go/transport/http"
 
-	"weir/internal/weburl"
+	"weir/internal/text/weburl"
 )
 
 // KMSConfig configures AWS KMS as the source of keys. Credentials are found as AWS tools find them.

@@ -10,7 +10,7 @@ import (
 	"net/url"
 	"strings"
 
-	"weir/internal/weburl"
+	"weir/internal/text/weburl"
 )
 
 // VaultConfig configures the transit engine of HashiCorp Vault as the source of keys.

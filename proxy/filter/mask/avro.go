@@ -6,7 +6,7 @@ import (
 	"math"
 	"strconv"
 
-	"weir/registry/avro"
+	"weir/schema/avro"
 )
 
 // avroFormat is Avro's binary encoding of a type.

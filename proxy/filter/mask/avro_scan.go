@@ -3,7 +3,7 @@ package mask
 import (
 	"encoding/binary"
 
-	"weir/registry/avro"
+	"weir/schema/avro"
 )
 
 // The functions of this file read Avro's binary encoding from a position on, and return the

@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"testing"
 
-	"weir/internal/buffer"
-	"weir/internal/cputime"
+	"weir/internal/sys/buffer"
+	"weir/internal/sys/cputime"
 	"weir/protocol/record"
 )
 

@@ -8,9 +8,9 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"weir/internal/fieldpath"
 	"weir/proxy/filter"
-	"weir/registry/remote"
+	"weir/schema/fieldpath"
+	"weir/schema/remote"
 )
 
 // Config configures the filter.

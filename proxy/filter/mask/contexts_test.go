@@ -10,13 +10,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"weir/broker/brokertest"
-	"weir/internal/testwait"
+	"weir/internal/testkit/testwait"
 	"weir/protocol/record"
-	"weir/registry"
-	"weir/registry/avro"
-	"weir/registry/remote"
-	"weir/registry/schema"
-	"weir/registry/store"
+	"weir/schema"
+	"weir/schema/avro"
+	"weir/schema/remote"
+	"weir/services/registry"
+	"weir/services/registry/store"
 )
 
 // Ids repeat across contexts. The filter takes the schema of the topic's subject, and delivers nothing

@@ -4,8 +4,8 @@ import (
 	"bytes"
 	"errors"
 
-	"weir/registry/schema"
-	"weir/registry/serde"
+	"weir/schema"
+	"weir/schema/serde"
 )
 
 // maxLikelyID separates the ids that registries issue from most Avro data that begins with zeros.

@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"weir/protocol/record"
-	"weir/registry/schema"
+	"weir/schema"
 )
 
 func TestIDInHeader(t *testing.T) {

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"weir/internal/testheap"
+	"weir/internal/testkit/testheap"
 	"weir/protocol/record"
 )
 

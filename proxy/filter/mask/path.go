@@ -3,7 +3,7 @@ package mask
 import (
 	"sync/atomic"
 
-	"weir/internal/fieldpath"
+	"weir/schema/fieldpath"
 )
 
 // path selects fields of a record. Lists are transparent: a.b is also the field b of each element

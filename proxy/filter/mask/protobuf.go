@@ -8,8 +8,8 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/reflect/protoreflect"
 
-	"weir/registry/protobuf"
-	"weir/registry/serde"
+	"weir/schema/protobuf"
+	"weir/schema/serde"
 )
 
 // protobufFormat is the binary encoding of the messages of a schema.

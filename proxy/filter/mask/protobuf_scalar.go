@@ -7,7 +7,7 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/reflect/protoreflect"
 
-	"weir/registry/serde"
+	"weir/schema/serde"
 )
 
 // changeScalars replaces or hashes the value of a field, or all values of a packed one.

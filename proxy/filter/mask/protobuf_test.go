@@ -5,9 +5,9 @@ import (
 	"strings"
 	"testing"
 
-	"weir/registry/readable"
-	"weir/registry/schema"
-	"weir/registry/serde"
+	"weir/schema"
+	"weir/schema/readable"
+	"weir/schema/serde"
 )
 
 const protobufSchema = `syntax = "proto3";

@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"weir/broker/brokertest"
-	"weir/internal/testwait"
+	"weir/internal/testkit/testwait"
 	"weir/proxy"
 	"weir/proxy/filter"
 	"weir/proxy/filter/mask"

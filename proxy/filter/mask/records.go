@@ -7,8 +7,8 @@ import (
 
 	"weir/protocol"
 	"weir/protocol/record"
-	"weir/registry/schema"
-	"weir/registry/serde"
+	"weir/schema"
+	"weir/schema/serde"
 )
 
 // maxBatch limits the decompressed size of a batch. No broker accepts a larger one.

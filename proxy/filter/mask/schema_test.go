@@ -9,9 +9,9 @@ import (
 
 	"weir/protocol"
 	"weir/protocol/record"
-	"weir/registry/remote"
-	"weir/registry/schema"
-	"weir/registry/serde"
+	"weir/schema"
+	"weir/schema/remote"
+	"weir/schema/serde"
 )
 
 const avroSchema = `{"type":"record","name":"Customer","fields":[

@@ -6,11 +6,11 @@ import (
 	"fmt"
 	"time"
 
-	"weir/internal/steady"
-	"weir/registry/avro"
-	"weir/registry/remote"
-	"weir/registry/schema"
-	"weir/registry/serde"
+	"weir/internal/sys/steady"
+	"weir/schema"
+	"weir/schema/avro"
+	"weir/schema/remote"
+	"weir/schema/serde"
 )
 
 const (

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"weir/testing/testseed"
+	"weir/internal/testkit/testseed"
 )
 
 // appendValue appends a random value. A percent sign stands for a value without fields or elements.

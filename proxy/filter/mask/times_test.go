@@ -6,8 +6,8 @@ import (
 	"regexp"
 	"testing"
 
-	"weir/registry/schema"
-	"weir/registry/serde"
+	"weir/schema"
+	"weir/schema/serde"
 )
 
 // Hashed dates and times are dates and times that clients can read.

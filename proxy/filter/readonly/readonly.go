@@ -4,8 +4,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/protocol"
-	"weir/proxy/apis"
 	"weir/proxy/filter"
+	"weir/proxy/internal/apis"
 )
 
 // Config configures the filter.

@@ -13,9 +13,9 @@ import (
 	"weir/protocol/messageset"
 	"weir/protocol/record"
 	"weir/proxy/filter"
-	"weir/registry/lookup"
-	"weir/registry/remote"
-	"weir/registry/validate"
+	"weir/schema/lookup"
+	"weir/schema/remote"
+	"weir/schema/validate"
 )
 
 // Config configures the filter.

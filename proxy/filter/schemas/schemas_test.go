@@ -15,7 +15,7 @@ import (
 	"weir/protocol/record"
 	"weir/proxy/filter"
 	"weir/proxy/filter/tenant"
-	"weir/registry/remote"
+	"weir/schema/remote"
 )
 
 // startRegistry starts a schema registry that has only schema 1, under one subject.

@@ -12,7 +12,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/cputime"
+	"weir/internal/sys/cputime"
 	"weir/protocol"
 	"weir/protocol/record"
 	"weir/proxy/filter"

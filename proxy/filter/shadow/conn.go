@@ -8,8 +8,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/buffer"
-	"weir/internal/handshake"
+	"weir/internal/net/handshake"
+	"weir/internal/sys/buffer"
 	"weir/protocol"
 	"weir/protocol/response"
 )

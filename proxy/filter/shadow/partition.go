@@ -4,7 +4,7 @@ import (
 	"math"
 	"time"
 
-	"weir/internal/buffer"
+	"weir/internal/sys/buffer"
 	"weir/protocol/messageset"
 	"weir/protocol/record"
 )

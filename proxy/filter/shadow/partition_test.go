@@ -10,9 +10,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/testkit/testseed"
 	"weir/protocol"
 	"weir/protocol/record"
-	"weir/testing/testseed"
 )
 
 // model is a partition of the second cluster. It checks sequence numbers as Kafka does.

@@ -7,7 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/buffer"
+	"weir/internal/sys/buffer"
 	"weir/protocol"
 	"weir/proxy/filter"
 )

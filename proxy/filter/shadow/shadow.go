@@ -11,7 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/budget"
+	"weir/internal/sys/budget"
 	"weir/proxy/filter"
 )
 

@@ -7,7 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/lazyregexp"
+	"weir/internal/text/lazyregexp"
 	"weir/protocol"
 	"weir/proxy/filter"
 )

@@ -6,7 +6,7 @@ import (
 	"flag"
 	"testing"
 
-	"weir/internal/testenv"
+	"weir/internal/testkit/testenv"
 	"weir/wal/vfs"
 )
 

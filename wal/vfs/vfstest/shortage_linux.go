@@ -5,7 +5,7 @@ import (
 	"syscall"
 	"testing"
 
-	"weir/internal/descriptor"
+	"weir/internal/sys/descriptor"
 	"weir/wal/vfs"
 )
 

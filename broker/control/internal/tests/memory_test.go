@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"weir/broker/brokertest"
-	"weir/internal/httpmemory"
+	"weir/internal/net/httpmemory"
 )
 
 func TestRecordsWithinMemoryLimit(t *testing.T) {

@@ -12,8 +12,8 @@ import (
 	"testing"
 
 	"weir/broker"
-	"weir/broker/internal/testbed"
-	"weir/internal/cputime"
+	"weir/broker/internal/tests/testbed"
+	"weir/internal/sys/cputime"
 	"weir/protocol"
 )
 

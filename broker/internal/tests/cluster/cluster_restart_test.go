@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"weir/broker/internal/testbed"
+	"weir/broker/internal/tests/testbed"
 )
 
 // A restarted broker receives the metadata step by step. It must not remove a log because the

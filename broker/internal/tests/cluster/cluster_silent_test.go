@@ -13,7 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/broker"
-	"weir/broker/internal/testbed"
+	"weir/broker/internal/tests/testbed"
 )
 
 // silence makes connections that from some time on receive nothing from certain addresses, not even

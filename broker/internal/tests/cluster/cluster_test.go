@@ -18,9 +18,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/broker"
-	"weir/broker/internal/testbed"
+	"weir/broker/internal/tests/testbed"
+	"weir/internal/testkit/testseed"
 	"weir/protocol"
-	"weir/testing/testseed"
 )
 
 func TestThreeBrokersOfOneCluster(t *testing.T) {

@@ -12,10 +12,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/broker"
-	"weir/broker/internal/testbed"
+	"weir/broker/internal/tests/testbed"
 	"weir/controller"
-	"weir/internal/testport"
-	"weir/internal/testwait"
+	"weir/internal/testkit/testport"
+	"weir/internal/testkit/testwait"
 	"weir/protocol"
 )
 

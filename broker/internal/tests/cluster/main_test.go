@@ -4,7 +4,7 @@ import (
 	"os"
 	"testing"
 
-	"weir/broker/internal/testbed"
+	"weir/broker/internal/tests/testbed"
 )
 
 func TestMain(m *testing.M) { os.Exit(testbed.Main(m)) }

@@ -11,10 +11,10 @@ import (
 	"testing"
 
 	"weir/broker"
-	"weir/broker/internal/testbed"
+	"weir/broker/internal/tests/testbed"
 	"weir/config"
-	"weir/internal/testport"
-	"weir/internal/testwait"
+	"weir/internal/testkit/testport"
+	"weir/internal/testkit/testwait"
 )
 
 func recoverNode(t *testing.T, dir string, confirm func(broker.Recovery) error, set ...string) (r broker.Recovery, err error) {

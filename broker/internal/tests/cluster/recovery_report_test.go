@@ -5,9 +5,9 @@ import (
 	"testing"
 
 	"weir/broker"
-	"weir/broker/internal/testbed"
+	"weir/broker/internal/tests/testbed"
 	"weir/controller"
-	"weir/internal/testwait"
+	"weir/internal/testkit/testwait"
 )
 
 // Every node reports the recoveries and the policies in the metadata, also those of a node that is down.

@@ -13,7 +13,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/broker/internal/testbed"
+	"weir/broker/internal/tests/testbed"
 )
 
 // stacks returns the stacks of all goroutines, and counts equal ones.

@@ -11,9 +11,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/broker/api"
-	"weir/broker/internal/testbed"
-	"weir/internal/testenv"
+	"weir/broker/internal/request/api"
+	"weir/broker/internal/tests/testbed"
+	"weir/internal/testkit/testenv"
 )
 
 // many makes n elements with set.

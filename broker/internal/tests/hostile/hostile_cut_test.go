@@ -8,8 +8,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/broker/api"
-	"weir/broker/internal/testbed"
+	"weir/broker/internal/request/api"
+	"weir/broker/internal/tests/testbed"
 	"weir/protocol"
 	"weir/protocol/record"
 )

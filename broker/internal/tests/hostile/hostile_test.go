@@ -9,8 +9,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/broker/internal/testbed"
-	"weir/internal/syserr"
+	"weir/broker/internal/tests/testbed"
+	"weir/internal/sys/syserr"
 	"weir/protocol"
 )
 

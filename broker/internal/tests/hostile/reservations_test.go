@@ -9,11 +9,11 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/broker/api"
 	"weir/broker/internal/node"
-	"weir/broker/internal/testbed"
-	"weir/internal/testenv"
-	"weir/internal/testheap"
+	"weir/broker/internal/request/api"
+	"weir/broker/internal/tests/testbed"
+	"weir/internal/testkit/testenv"
+	"weir/internal/testkit/testheap"
 	"weir/protocol"
 )
 

@@ -6,9 +6,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/broker/internal/testbed"
-	"weir/internal/testenv"
-	"weir/internal/testheap"
+	"weir/broker/internal/tests/testbed"
+	"weir/internal/testkit/testenv"
+	"weir/internal/testkit/testheap"
 )
 
 func newWire(t testing.TB, b *testbed.Bed, r kmsg.Request) *testbed.Wire {

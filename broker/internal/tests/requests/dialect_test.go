@@ -11,8 +11,8 @@ import (
 
 	"weir/broker"
 	"weir/broker/brokertest"
-	"weir/broker/internal/testbed"
-	"weir/internal/testwait"
+	"weir/broker/internal/tests/testbed"
+	"weir/internal/testkit/testwait"
 	"weir/protocol/release"
 )
 

@@ -9,8 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/broker/brokertest"
-	"weir/broker/internal/testbed"
-	"weir/internal/testwait"
+	"weir/broker/internal/tests/testbed"
+	"weir/internal/testkit/testwait"
 	"weir/protocol/release"
 )
 

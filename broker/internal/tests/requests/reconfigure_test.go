@@ -10,9 +10,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/broker/internal/testbed"
+	"weir/broker/internal/tests/testbed"
 	"weir/controller"
-	"weir/internal/syserr"
+	"weir/internal/sys/syserr"
 	"weir/protocol"
 )
 

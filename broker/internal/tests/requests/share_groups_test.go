@@ -11,7 +11,7 @@ import (
 
 	"weir/broker"
 	"weir/broker/brokertest"
-	"weir/broker/internal/testbed"
+	"weir/broker/internal/tests/testbed"
 	"weir/protocol"
 	"weir/protocol/record"
 )

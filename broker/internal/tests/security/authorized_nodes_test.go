@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"weir/broker"
-	"weir/broker/internal/testbed"
+	"weir/broker/internal/tests/testbed"
 	"weir/config"
 	"weir/security/securitytest"
 )

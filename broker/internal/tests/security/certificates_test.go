@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"weir/broker"
-	"weir/broker/internal/testbed"
+	"weir/broker/internal/tests/testbed"
 	"weir/security"
 	"weir/security/securitytest"
 )

@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"weir/broker"
-	"weir/broker/internal/testbed"
+	"weir/broker/internal/tests/testbed"
 	"weir/broker/otel"
 	"weir/config"
 	"weir/security/securitytest"

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"weir/broker"
-	"weir/broker/internal/testbed"
+	"weir/broker/internal/tests/testbed"
 )
 
 // The last leader has lost records and returns first. The other replica keeps them and leads,

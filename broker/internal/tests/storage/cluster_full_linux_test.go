@@ -12,8 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/broker"
-	"weir/broker/internal/testbed"
-	"weir/testing/testseed"
+	"weir/broker/internal/tests/testbed"
+	"weir/internal/testkit/testseed"
 )
 
 // mountSmall creates a directory with a disk of its own that is easy to fill.

@@ -11,10 +11,10 @@ import (
 	"strings"
 	"testing"
 
-	"weir/broker/internal/testbed"
-	"weir/internal/testenv"
+	"weir/broker/internal/tests/testbed"
+	"weir/internal/testkit/testenv"
+	"weir/internal/testkit/testseed"
 	"weir/protocol"
-	"weir/testing/testseed"
 	"weir/wal/vfs"
 )
 

@@ -17,8 +17,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/broker"
-	"weir/broker/internal/testbed"
-	"weir/internal/testenv"
+	"weir/broker/internal/tests/testbed"
+	"weir/internal/testkit/testenv"
 	"weir/protocol"
 	"weir/wal/vfs"
 )

@@ -16,10 +16,10 @@ import (
 
 	"weir/broker"
 	"weir/broker/datadir"
-	"weir/broker/internal/testbed"
-	"weir/broker/kafkadata/kafkadatatest"
+	"weir/broker/internal/remote/kafkadata/kafkadatatest"
+	"weir/broker/internal/tests/testbed"
 	"weir/config"
-	"weir/internal/direntry/direntrytest"
+	"weir/internal/sys/direntry/direntrytest"
 	"weir/wal/vfs"
 )
 

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"weir/broker"
-	"weir/broker/kafkadata/metadata"
+	"weir/broker/internal/remote/kafkadata/metadata"
 	"weir/config"
 	"weir/wal/vfs"
 )

@@ -12,7 +12,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/broker/internal/testbed"
+	"weir/broker/internal/tests/testbed"
 	"weir/protocol"
 	"weir/wal/vfs"
 )

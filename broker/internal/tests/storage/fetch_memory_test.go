@@ -8,9 +8,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/broker"
-	"weir/broker/internal/testbed"
+	"weir/broker/internal/tests/testbed"
 	"weir/config"
-	"weir/internal/budget"
+	"weir/internal/sys/budget"
 	"weir/protocol/record"
 )
 

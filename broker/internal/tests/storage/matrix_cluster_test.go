@@ -15,10 +15,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/broker"
-	"weir/broker/internal/testbed"
+	"weir/broker/internal/tests/testbed"
 	"weir/config"
 	"weir/controller"
-	"weir/internal/testwait"
+	"weir/internal/testkit/testwait"
 	"weir/protocol"
 	"weir/protocol/record"
 	"weir/wal/vfs"

@@ -20,9 +20,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/broker/datadir"
-	"weir/broker/internal/testbed"
-	"weir/broker/partition"
-	"weir/internal/testwait"
+	"weir/broker/internal/replication/partition"
+	"weir/broker/internal/tests/testbed"
+	"weir/internal/testkit/testwait"
 	"weir/protocol"
 	"weir/protocol/record"
 	"weir/wal"

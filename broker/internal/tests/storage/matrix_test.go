@@ -19,12 +19,12 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/broker/internal/testbed"
-	"weir/internal/testenv"
-	"weir/internal/testwait"
+	"weir/broker/internal/tests/testbed"
+	"weir/internal/testkit/testenv"
+	"weir/internal/testkit/testseed"
+	"weir/internal/testkit/testwait"
 	"weir/protocol"
 	"weir/protocol/record"
-	"weir/testing/testseed"
 )
 
 // matrixExceptions are the cells in which a single node may lose the end of its data without an

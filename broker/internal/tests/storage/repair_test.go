@@ -13,10 +13,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/broker"
-	"weir/broker/internal/testbed"
-	"weir/internal/scrub"
-	"weir/internal/testdamage"
-	"weir/internal/testwait"
+	"weir/broker/internal/tests/testbed"
+	"weir/internal/report/scrub"
+	"weir/internal/testkit/testdamage"
+	"weir/internal/testkit/testwait"
 	"weir/wal"
 )
 

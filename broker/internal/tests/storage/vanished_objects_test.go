@@ -12,12 +12,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/broker"
-	"weir/broker/internal/testbed"
-	"weir/internal/testenv"
-	"weir/internal/testwait"
+	"weir/broker/internal/tests/testbed"
+	"weir/internal/testkit/testenv"
+	"weir/internal/testkit/testseed"
+	"weir/internal/testkit/testwait"
 	"weir/protocol"
 	"weir/protocol/record"
-	"weir/testing/testseed"
 )
 
 // vandal deletes, hides and renames objects of a bucket, and the bucket itself.

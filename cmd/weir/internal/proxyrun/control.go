@@ -17,7 +17,7 @@ import (
 	"syscall"
 	"time"
 
-	"weir/cutover"
+	"weir/cmd/weir/internal/cutover"
 	"weir/proxy"
 )
 

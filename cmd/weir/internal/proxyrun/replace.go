@@ -16,8 +16,8 @@ import (
 	"syscall"
 	"time"
 
-	"weir/internal/socket"
-	"weir/internal/syserr"
+	"weir/internal/net/socket"
+	"weir/internal/sys/syserr"
 	"weir/proxy"
 	"weir/proxy/file"
 )

@@ -5,7 +5,7 @@ import (
 	"net"
 	"net/http"
 
-	"weir/web"
+	"weir/security/web"
 )
 
 // statusPages serves the status pages of a proxy. A new configuration can move them to another

@@ -9,9 +9,9 @@ import (
 	"os"
 	"time"
 
-	"weir/broker/status"
 	"weir/config"
-	"weir/web"
+	"weir/internal/report/status"
+	"weir/security/web"
 )
 
 const (

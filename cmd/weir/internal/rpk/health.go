@@ -10,7 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"weir/broker/status"
+	"weir/internal/report/status"
 )
 
 // unhealthy is rpk's exit code for a cluster that responds but is not healthy.

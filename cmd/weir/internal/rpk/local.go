@@ -9,9 +9,9 @@ import (
 	"path/filepath"
 	"strconv"
 
+	"weir/cmd/weir/internal/container"
 	"weir/config"
-	"weir/container"
-	"weir/web"
+	"weir/security/web"
 )
 
 // localBroker has the addresses of the broker in this container. The broker saves them in a file,

@@ -9,7 +9,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"weir/internal/producer"
+	"weir/client/producer"
 )
 
 func (c *cli) produce() *cobra.Command {

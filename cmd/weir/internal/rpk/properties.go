@@ -12,8 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/client"
+	"weir/cmd/weir/internal/container"
 	"weir/config"
-	"weir/container"
 )
 
 // brokerConfigs maps Redpanda's cluster properties to Kafka's configs with the same meaning.

@@ -11,8 +11,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"weir/cmd/weir/commands"
-	"weir/container"
+	"weir/cmd/weir/internal/commands"
+	"weir/cmd/weir/internal/container"
 )
 
 // Process has the parts of the process that commands use.

@@ -14,10 +14,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/broker/brokertest"
-	"weir/broker/status"
-	"weir/cmd/weir/commands"
-	"weir/internal/testport"
-	"weir/internal/testwait"
+	"weir/cmd/weir/internal/commands"
+	"weir/internal/report/status"
+	"weir/internal/testkit/testport"
+	"weir/internal/testkit/testwait"
 )
 
 // step is a command line, with its input after " < ", and a pattern for its output.

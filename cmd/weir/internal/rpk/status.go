@@ -7,7 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/broker/status"
+	"weir/internal/report/status"
 	"weir/protocol"
 )
 

@@ -9,12 +9,12 @@ import (
 	"sync/atomic"
 
 	"weir/broker"
-	"weir/client/controlcodec"
+	"weir/broker/control/controlcodec"
 	"weir/cmd/weir/internal/rpk"
-	"weir/cmd/weir/realm"
-	"weir/cmd/weir/schemas"
+	"weir/cmd/weir/internal/services/realm"
+	"weir/cmd/weir/internal/services/schemas"
 	"weir/config"
-	"weir/web"
+	"weir/security/web"
 )
 
 // Embedded has the HTTP services in a broker's process. They listen before the broker starts, so that

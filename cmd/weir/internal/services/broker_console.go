@@ -14,8 +14,8 @@ import (
 	"weir/broker/trace"
 	"weir/client"
 	"weir/config"
-	"weir/console"
-	"weir/web"
+	"weir/security/web"
+	"weir/services/console"
 )
 
 // console returns the handler for the web console, which shows the cluster of this broker. The

@@ -7,7 +7,7 @@ import (
 
 	"weir/broker/brokertest"
 	"weir/config"
-	"weir/web"
+	"weir/security/web"
 )
 
 // The console must not let anybody do what the listeners of the broker do not allow.

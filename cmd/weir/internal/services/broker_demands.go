@@ -8,13 +8,13 @@ import (
 	"slices"
 	"strings"
 
-	"weir/cmd/weir/ephemeral"
-	"weir/cmd/weir/realm"
+	"weir/cmd/weir/internal/container"
+	"weir/cmd/weir/internal/ephemeral"
+	"weir/cmd/weir/internal/services/realm"
 	"weir/config"
-	"weir/container"
-	"weir/internal/demand"
-	"weir/registry/confluent"
-	"weir/web"
+	"weir/config/confluent"
+	"weir/config/demand"
+	"weir/security/web"
 )
 
 // httpListeners returns the addresses of the port whose configs have a prefix.

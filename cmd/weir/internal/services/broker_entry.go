@@ -9,10 +9,10 @@ import (
 
 	"weir/broker/callers"
 	"weir/config"
-	"weir/internal/audit"
-	"weir/registry/confluent"
+	"weir/config/confluent"
+	"weir/internal/report/audit"
 	"weir/security"
-	"weir/web"
+	"weir/security/web"
 )
 
 // entry is the security that all HTTP ports of a broker share.

@@ -20,12 +20,11 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
 	"weir/broker"
-	"weir/broker/api"
 	"weir/broker/control"
 	"weir/config"
-	"weir/internal/audit"
+	"weir/internal/report/audit"
 	"weir/security/acl"
-	"weir/web"
+	"weir/security/web"
 )
 
 // brokerPages lists all pages that a broker serves over HTTP. To add a page, add a line.
@@ -55,7 +54,7 @@ func brokerPages(s *config.Static, b *Embedded, log *slog.Logger) []web.Page {
 
 // testEvent describes an operation of /reset or the control API, which have no users.
 func testEvent(operation string) audit.Event {
-	return audit.Event{Principal: web.Anonymous, Listener: "control", Operation: operation, Resource: "Cluster:" + api.ClusterName}
+	return audit.Event{Principal: web.Anonymous, Listener: "control", Operation: operation, Resource: "Cluster:" + acl.ClusterName}
 }
 
 // control serves the control API.
@@ -102,9 +101,9 @@ func (e *entry) protectMetrics(metrics http.Handler) http.Handler {
 			http.Error(w, err.Error(), http.StatusUnauthorized)
 		case err != nil:
 			http.Error(w, err.Error(), http.StatusServiceUnavailable)
-		case !who.May(acl.Describe, acl.Cluster, api.ClusterName):
+		case !who.May(acl.Describe, acl.Cluster, acl.ClusterName):
 			e.audit.Denied(audit.Event{Principal: who.Principal, Address: who.Address, Listener: gate.Service,
-				Operation: "Describe", Resource: "Cluster:" + api.ClusterName, Service: gate.Service, Request: audit.RequestLine(r)})
+				Operation: "Describe", Resource: "Cluster:" + acl.ClusterName, Service: gate.Service, Request: audit.RequestLine(r)})
 			http.Error(w, who.Principal+" lacks Describe on the cluster", http.StatusForbidden)
 		default:
 			metrics.ServeHTTP(w, r)

@@ -12,13 +12,13 @@ import (
 
 	"weir/broker"
 	"weir/client"
-	"weir/cmd/weir/schemas"
+	"weir/cmd/weir/internal/services/schemas"
 	"weir/config"
-	"weir/internal/demand"
-	"weir/registry"
-	"weir/registry/confluent"
+	"weir/config/confluent"
+	"weir/config/demand"
 	"weir/security/acl"
-	"weir/web"
+	"weir/security/web"
+	"weir/services/registry"
 )
 
 // The settings of the schema registry in the process of a broker have Confluent's names behind this

@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
+	"weir/cmd/weir/internal/container"
 	"weir/config"
-	"weir/container"
 )
 
 // TestChooseAccess checks which clients need which login, and where passwords would travel without

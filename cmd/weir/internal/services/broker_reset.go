@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"weir/broker"
-	"weir/cmd/weir/ephemeral"
+	"weir/cmd/weir/internal/ephemeral"
 	"weir/config"
 )
 

@@ -7,10 +7,10 @@ import (
 
 	"weir/client"
 	"weir/config"
-	"weir/internal/demand"
-	"weir/registry/confluent"
-	"weir/registry/remote"
-	"weir/web"
+	"weir/config/confluent"
+	"weir/config/demand"
+	"weir/schema/remote"
+	"weir/security/web"
 )
 
 const (

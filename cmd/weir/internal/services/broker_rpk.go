@@ -6,10 +6,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"weir/broker/status"
+	"weir/cmd/weir/internal/container"
 	"weir/cmd/weir/internal/rpk"
 	"weir/config"
-	"weir/container"
+	"weir/internal/report/status"
 )
 
 // listenForRPK opens Redpanda's admin port if the broker replaces Redpanda, and otherwise returns nil.

@@ -10,9 +10,9 @@ import (
 	"slices"
 	"strings"
 
-	"weir/console"
-	"weir/internal/audit"
-	"weir/web"
+	"weir/internal/report/audit"
+	"weir/security/web"
+	"weir/services/console"
 )
 
 // ConfigureConsole applies --config and --listen of weir console to its clusters and its server.

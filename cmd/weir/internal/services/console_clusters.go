@@ -6,8 +6,8 @@ import (
 	"io"
 
 	"weir/client"
-	"weir/console"
 	"weir/proxy/file"
+	"weir/services/console"
 )
 
 // clusterList is the file of weir console --clusters. The keys of a cluster are the flags for a

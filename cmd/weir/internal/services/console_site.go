@@ -10,11 +10,11 @@ import (
 
 	"weir/client"
 	"weir/config"
-	"weir/console"
-	"weir/console/openid"
-	"weir/registry/records"
+	"weir/schema/records"
 	"weir/security"
-	"weir/web"
+	"weir/security/web"
+	"weir/services/console"
+	"weir/services/console/openid"
 )
 
 // consoleSite has the configs that a broker's console and weir console share.

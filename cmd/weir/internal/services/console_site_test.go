@@ -9,9 +9,9 @@ import (
 	"testing"
 
 	"weir/client"
-	"weir/console"
 	"weir/security/securitytest"
-	"weir/web"
+	"weir/security/web"
+	"weir/services/console"
 )
 
 func TestConsoleFile(t *testing.T) {

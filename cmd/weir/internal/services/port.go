@@ -3,7 +3,7 @@ package services
 import (
 	"fmt"
 
-	"weir/internal/syserr"
+	"weir/internal/sys/syserr"
 )
 
 // explainPort adds the remedies to the error of a service whose port is in use. A broker in the image opens

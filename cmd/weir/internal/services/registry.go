@@ -9,14 +9,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"weir/client"
-	"weir/cmd/weir/realm"
-	"weir/cmd/weir/schemas"
-	"weir/container"
-	"weir/internal/audit"
-	"weir/internal/demand"
-	"weir/registry/confluent"
+	"weir/cmd/weir/internal/container"
+	"weir/cmd/weir/internal/services/realm"
+	"weir/cmd/weir/internal/services/schemas"
+	"weir/config/confluent"
+	"weir/config/demand"
+	"weir/internal/report/audit"
 	"weir/security/jaas"
-	"weir/web"
+	"weir/security/web"
 )
 
 // RegistryVariables begin the environment variables with settings of a schema registry.

@@ -11,14 +11,14 @@ import (
 	"sync"
 
 	"weir/client"
-	"weir/cmd/weir/clusteracl"
-	"weir/cmd/weir/realm"
-	"weir/internal/demand"
-	"weir/registry"
-	"weir/registry/confluent"
+	"weir/cmd/weir/internal/services/clusteracl"
+	"weir/cmd/weir/internal/services/realm"
+	"weir/config/confluent"
+	"weir/config/demand"
 	"weir/security"
 	"weir/security/acl"
-	"weir/web"
+	"weir/security/web"
+	"weir/services/registry"
 )
 
 // The values of confluent.schema.registry.authorizer.class that weir registry knows. The first is

@@ -8,9 +8,9 @@ import (
 	"strings"
 	"testing"
 
-	"weir/registry/confluent"
+	"weir/config/confluent"
 	"weir/security/acl"
-	"weir/web"
+	"weir/security/web"
 )
 
 // TestRegistryBeforePermissions checks that nobody may do anything before the ACLs are known.

@@ -9,13 +9,13 @@ import (
 	"strings"
 
 	"weir/client"
-	"weir/cmd/weir/realm"
-	"weir/internal/audit"
-	"weir/internal/demand"
-	"weir/registry/confluent"
-	"weir/registry/remote"
+	"weir/cmd/weir/internal/services/realm"
+	"weir/config/confluent"
+	"weir/config/demand"
+	"weir/internal/report/audit"
+	"weir/schema/remote"
 	"weir/security"
-	"weir/web"
+	"weir/security/web"
 )
 
 // resolveSecurity takes the configs of weir rest's port and authentication out of all. kafka has the

@@ -10,13 +10,13 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"weir/container"
-	"weir/registry/remote"
-	"weir/rest"
-	"weir/rest/schemas"
-	v2 "weir/rest/v2"
-	v3 "weir/rest/v3"
-	"weir/web"
+	"weir/cmd/weir/internal/container"
+	"weir/schema/remote"
+	"weir/security/web"
+	"weir/services/rest"
+	"weir/services/rest/schemas"
+	v2 "weir/services/rest/v2"
+	v3 "weir/services/rest/v3"
 )
 
 // restConnections limits the connections to a REST proxy.

@@ -14,16 +14,16 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"weir/client"
-	"weir/cmd/weir/realm"
+	"weir/cmd/weir/internal/container"
+	"weir/cmd/weir/internal/services/realm"
+	"weir/cmd/weir/internal/tools"
 	"weir/config"
-	"weir/container"
-	"weir/internal/audit"
-	"weir/registry/confluent"
-	"weir/rest/consumer"
-	v2 "weir/rest/v2"
+	"weir/config/confluent"
+	"weir/internal/report/audit"
 	"weir/security/connect"
-	"weir/tools"
-	"weir/web"
+	"weir/security/web"
+	"weir/services/rest/consumer"
+	v2 "weir/services/rest/v2"
 )
 
 // restPrefix is what the settings of a REST proxy begin with in the file of a broker.

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"weir/rest/consumer"
+	"weir/services/rest/consumer"
 )
 
 // TestRESTSettings checks what weir rest does with settings, and which it refuses.

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"weir/client"
-	"weir/internal/steady"
-	"weir/internal/zookeeper"
+	"weir/internal/net/zookeeper"
+	"weir/internal/sys/steady"
 )
 
 // zooKeeperWait is how long a service waits for a broker to register.

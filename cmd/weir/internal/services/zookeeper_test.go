@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"weir/internal/zookeeper"
+	"weir/internal/net/zookeeper"
 )
 
 // compat-tests/compose has the services with a real ZooKeeper.

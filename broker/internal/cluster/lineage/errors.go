@@ -1,0 +1,119 @@
+package lineage
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"weir/broker/internal/request/login"
+	"weir/controller"
+	"weir/controller/raft"
+	"weir/internal/report/offline"
+	"weir/internal/text/remedy"
+)
+
+// Departure ends a run. The next one, in the same process, joins the cluster To, or looks for any if that is zero.
+type Departure struct {
+	From, To Cluster
+	IsEmpty  bool               // the node has nothing to set aside
+	Join     []string           // addresses of members of To
+	Node     *int32             // this node's id in To, if a member has told
+	Listener login.ListenerKind // of the brokers in To, likewise
+	Evidence string
+}
+
+func (d *Departure) Error() string { return "this node leaves its cluster: " + d.Evidence }
+
+const mountOldVolumes = remedy.Advice("If the emptied nodes' old volumes still exist, stop those nodes, mount the volumes again, and run docker compose up -d.")
+
+// ReplacedError reports that members of one cluster run in another, and that neither side yields.
+type ReplacedError struct {
+	Evidence string
+	// Own are the directories that this node must give up to join the other cluster, and Theirs those that Nodes must
+	// give up to return. Either is empty if that is impossible.
+	Nodes       []int32
+	Servers     []raft.Server
+	Own, Theirs []string
+}
+
+func (e *ReplacedError) Error() string {
+	text := "this node's data belongs to another cluster than its peers' data: " + e.Evidence + ". Nothing was changed. " +
+		"If a node runs without its volume, stop it, and mount the volume."
+	if len(e.Theirs) > 0 {
+		text += fmt.Sprintf(" To continue this node's cluster, set %s on nodes %v.", offline.GiveUp(e.Theirs), e.Nodes) +
+			describeAddresses(e.Servers, e.Nodes)
+	}
+	if len(e.Own) == 0 {
+		return text + " To join the other cluster, start this node on empty directories (docs/lost-data.md)"
+	}
+	return text + " To set this node's data aside and join the other cluster, set " + offline.GiveUp(e.Own) + " on this node (docs/lost-data.md)"
+}
+
+// Remedies implements remedy.Error.
+func (e *ReplacedError) Remedies() []remedy.Remedy {
+	all := []remedy.Remedy{mountOldVolumes}
+	if len(e.Theirs) > 0 {
+		all = append(all, giveUpOn("To continue this node's cluster", fmt.Sprint("nodes ", e.Nodes), e.Theirs))
+	}
+	if len(e.Own) == 0 {
+		return append(all, remedy.StartEmpty)
+	}
+	return append(all, remedy.Set{When: "To join the peers with this node's records set aside", Key: controller.LostDirsConfig,
+		Value: strings.Join(e.Own, ",")})
+}
+
+func giveUpOn(purpose, nodes string, ids []string) remedy.Advice {
+	return remedy.Advice(fmt.Sprintf("%s, set %s on %s, and run docker compose up -d.", purpose, offline.GiveUp(ids), nodes))
+}
+
+// LostQuorumError says why a cluster whose voters have lost their metadata does not recover. It is sent as JSON.
+type LostQuorumError struct {
+	Emptied  []int32 // voters; the first would run the recovery
+	Survivor int32
+
+	// An emptied node finds out the following, unless it runs an earlier version.
+
+	Silent   []int32  `json:",omitempty"`
+	Lacking  []int32  `json:",omitempty"` // they respond, but without directories that are not given up
+	Missing  []string `json:",omitempty"` // describes those
+	GiveUp   []string `json:",omitempty"` // the ids of those, and of the silent nodes' directories
+	Obstacle string   `json:",omitempty"` // why only weir cluster recover can help
+
+	Servers []raft.Server `json:",omitempty"` // users may know a node only by its address
+}
+
+func describeAddresses(servers []raft.Server, ids []int32) (text string) {
+	for _, s := range servers {
+		if slices.Contains(ids, s.ID) {
+			text += fmt.Sprintf(" Node %d is %s.", s.ID, s.Address)
+		}
+	}
+	return text
+}
+
+func (e *LostQuorumError) Error() string {
+	text := fmt.Sprintf("the cluster has no quorum: voters %v have returned without their metadata. Nothing was changed.", e.Emptied)
+	if len(e.Silent) > 0 {
+		text += fmt.Sprintf(" It waits for nodes %v, which may have the newest data: start them, or read their logs.", e.Silent)
+	}
+	if len(e.Missing) > 0 {
+		text += " It waits for " + strings.Join(e.Missing, ", ") + ": stop those nodes, and mount their volumes again."
+	}
+	text += describeAddresses(e.Servers, slices.Concat(e.Emptied, e.Silent, e.Lacking))
+	if e.Obstacle != "" {
+		text += " It cannot recover by itself: " + e.Obstacle + "."
+	}
+	if len(e.GiveUp) == 0 || len(e.Emptied) == 0 {
+		return text + fmt.Sprintf(` Mount the voters' volumes again, or stop all nodes and run "weir cluster recover" on node %d (docs/backup.md)`, e.Survivor)
+	}
+	return text + fmt.Sprintf(" To continue with only the data of the other nodes, set %s on node %d (docs/lost-data.md)",
+		offline.GiveUp(e.GiveUp), e.Emptied[0])
+}
+
+// Remedies implements remedy.Error, for the survivors and for the emptied nodes.
+func (e *LostQuorumError) Remedies() []remedy.Remedy {
+	if len(e.GiveUp) == 0 || len(e.Emptied) == 0 {
+		return []remedy.Remedy{mountOldVolumes, remedy.Recover{When: "To keep the records of the other nodes", Survivor: &e.Survivor, Without: e.Emptied}}
+	}
+	return []remedy.Remedy{mountOldVolumes, giveUpOn("To continue with only the data of the other nodes", fmt.Sprint("node ", e.Emptied[0]), e.GiveUp)}
+}

@@ -1,0 +1,325 @@
+package lineage
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"maps"
+	"net"
+	"slices"
+	"strconv"
+	"sync/atomic"
+	"time"
+
+	"weir/broker/internal/cluster/rpc"
+	"weir/broker/internal/request/login"
+	"weir/config"
+	"weir/controller"
+	"weir/controller/raft"
+	"weir/internal/sys/steady"
+	"weir/internal/text/repeats"
+)
+
+// Config describes a node that has read its directories.
+type Config struct {
+	Settings  *config.Static // as configured, without an id from the directories or the cluster
+	Calls     *rpc.Calls
+	State     State      // until Attach
+	HasLogs   bool       // an Empty node has lost only its metadata, and must not bootstrap a cluster
+	LogsOf    string     // the id of their cluster, if it is known
+	Departure *Departure // with which the previous run has ended, or nil
+
+	Dirs          []string // the ids of the node's directories
+	AreExpendable bool
+	Seeds         func() []string // the addresses of other nodes in the configs
+	End           func(error)     // ends the run
+	Now           func() time.Time
+	Log           *slog.Logger
+}
+
+// Quorum is the node's part of the metadata quorum.
+type Quorum struct {
+	*raft.Node
+	ID          int32
+	HasMarks    bool                // the directories have been used with committed metadata
+	Obstacle    string              // why the node cannot set its data aside, or ""
+	Seeds       func() []string     // the addresses of all known nodes
+	IsAbsent    func(id int32) bool // reports whether the active controller misses a member
+	HasSetAside func(Cluster) bool
+
+	attachedAt time.Time
+}
+
+// Watch compares a node's cluster with its peers' clusters. It is safe for concurrent use.
+type Watch struct {
+	cfg      Config
+	began    time.Time
+	awaited  awaited
+	quorum   atomic.Pointer[Quorum]
+	cluster  atomic.Pointer[Cluster] // never changes once it is set
+	problem  atomic.Pointer[error]   // the latest finding
+	waitedAt atomic.Pointer[time.Time]
+	ending   atomic.Pointer[Departure] // the first one
+	logged   repeats.Filter
+}
+
+// New returns a Watch that only responds to other nodes.
+func New(c Config) *Watch {
+	w := &Watch{cfg: c, began: time.Now()}
+	w.noteWaiting()
+	if d := c.Departure; d != nil && c.State == Empty {
+		w.awaited.add(d.To, d.Join...)
+	}
+	return w
+}
+
+// Attach is called when the node takes part in elections.
+func (w *Watch) Attach(q Quorum) {
+	q.attachedAt = time.Now()
+	w.quorum.Store(&q)
+	w.problem.Store(nil)
+}
+
+// WaitedAt returns when the node last had a reason to wait for other nodes or their volumes, however long they take.
+func (w *Watch) WaitedAt() time.Time { return *w.waitedAt.Load() }
+
+func (w *Watch) noteWaiting() { w.waitedAt.Store(new(time.Now())) }
+
+// Cluster returns nil until the node knows that its cluster's first batch is committed. w may be nil.
+func (w *Watch) Cluster() *Cluster {
+	if w == nil {
+		return nil
+	}
+	if q := w.quorum.Load(); q != nil && w.cluster.Load() == nil {
+		// Brokers register only after that commit.
+		if img := q.LastKnown(); img.ClusterID != "" && (q.HasMarks || len(img.Brokers()) > 0 || q.Image().ClusterID != "") {
+			w.cluster.Store(&Cluster{img.ClusterID, img.Origin()})
+		}
+	}
+	return w.cluster.Load()
+}
+
+// OriginTag is the function for rpc.Calls.SetOrigin. So an empty node joins no other cluster than the awaited one.
+func (w *Watch) OriginTag() (tag uint32, isPending bool) {
+	if c := w.Cluster(); c != nil {
+		return uint32(c.Origin.ID) | 1, false
+	}
+	if c, _ := w.Awaited(); c.ID != "" {
+		tag = uint32(c.Origin.ID) | 1
+	}
+	q := w.quorum.Load()
+	if q == nil {
+		return tag, true
+	}
+	leader, _, isLed := q.Leader()
+	return tag, isLed && leader == q.ID
+}
+
+// Standing returns this node's standing.
+func (w *Watch) Standing() Standing {
+	c := w.cfg.Settings
+	s := Standing{State: w.cfg.State, Node: -1, Address: w.cfg.Calls.Address(),
+		OnlyJoins: w.cfg.HasLogs || len(c.List("cluster.join")) > 0 || !c.HasRole("controller")}
+	if c.IsSet("node.id") {
+		s.Node = c.NodeID()
+	}
+	q := w.quorum.Load()
+	if q == nil {
+		s.Cluster, s.Members = w.Awaited()
+		s.OnlyJoins, s.Lost = s.OnlyJoins || s.Cluster.ID != "", w.LostQuorum()
+		return s
+	}
+	_, _, isLed := q.Leader()
+	s.Led = isLed && q.Err() == nil
+	switch cluster := w.Cluster(); {
+	case cluster != nil:
+		s.State, s.Cluster = Member, *cluster
+	case isLed || q.LastIndex() > 1 || q.Rejoining() || q.Obstacle != "" || q.HasMarks && !w.cfg.HasLogs:
+		s.State = Unknown
+	default: // a static voter begins with the entry that lists the voters
+		s.State = Empty
+	}
+	return s
+}
+
+const (
+	roundPause = time.Second
+	// Empty nodes get this many rounds to be admitted, or to recover the cluster.
+	emptyRounds = 6
+)
+
+// Run looks for evidence until the context ends. It sends nothing while the cluster is complete.
+func (w *Watch) Run(ctx context.Context) {
+	q := w.quorum.Load()
+	for rounds, unled := 0, 0; !w.HasEnded() && steady.Sleep(ctx, steady.Align(roundPause)) == nil; {
+		own := w.Standing()
+		var v *verdict
+		var silent []int32
+		switch {
+		case own.State != Member:
+		case !own.Led:
+			v, silent = w.survey(ctx, own)
+		case q.Serving():
+			var absent []string
+			for _, s := range q.Servers() {
+				if s.ID != q.ID && q.IsAbsent(s.ID) {
+					absent = append(absent, s.Address)
+				}
+			}
+			w.ask(ctx, absent, w.summoner(own))
+		}
+		if unled++; len(silent) == 0 {
+			unled = 0
+		} else {
+			w.awaitSilent(silent, unled)
+		}
+		if rounds++; v == nil {
+			rounds = 0
+			w.problem.Store(nil)
+		} else if w.follow(own, v, rounds); rounds >= emptyRounds && !w.HasEnded() {
+			w.Report(w.explain(v))
+		}
+	}
+}
+
+// awaitSilent keeps a ZooKeeper-style broker of the image from giving up, because Kafka's needs no other broker.
+func (w *Watch) awaitSilent(voters []int32, rounds int) {
+	if w.cfg.Settings.ZooKeeper().Connect != "" && controller.IsInImage(w.cfg.Settings) {
+		w.noteWaiting()
+	}
+	if rounds >= 2*emptyRounds && w.logged.IsNew(time.Now(), time.Minute, "silent") {
+		w.cfg.Log.Warn("there is no active controller, because voters do not respond: start them. If they are gone for good, "+
+			`run "weir cluster recover" (docs/backup.md)`, "voters", voters)
+	}
+}
+
+// survey summons the stored voters, and all other nodes only if one of those is new.
+func (w *Watch) survey(ctx context.Context, own Standing) (_ *verdict, silent []int32) {
+	q := w.quorum.Load()
+	var others []voter
+	var addresses []string
+	for _, s := range q.Servers() {
+		if s.Voter && s.ID != q.ID {
+			v := voter{s.ID, w.addressesOf(s)}
+			others, addresses = append(others, v), append(addresses, v.addresses...)
+		}
+	}
+	found := w.ask(ctx, addresses, w.summoner(own))
+	if slices.ContainsFunc(others, func(v voter) bool { return v.standingIn(found, own.Cluster.Origin).isNew(own.Cluster.Origin) }) {
+		rest := slices.DeleteFunc(q.Seeds(), func(a string) bool { return slices.Contains(addresses, a) })
+		maps.Copy(found, w.ask(ctx, rest, w.summoner(own)))
+	}
+	for _, v := range others {
+		if !slices.ContainsFunc(v.addresses, func(a string) bool { _, responds := found[a]; return responds }) {
+			silent = append(silent, v.id)
+		}
+	}
+	v := judge(own.Cluster.Origin, q.Voter(), others, found)
+	for _, s := range q.Servers() {
+		if needs := found[s.Address].Needs; v != nil && len(needs) > 0 {
+			v.summoned, v.needs = append(v.summoned, s.ID), append(v.needs, needs...)
+		}
+	}
+	return v, silent
+}
+
+// addressesOf returns a node's stored address, and its configured one.
+func (w *Watch) addressesOf(s raft.Server) []string {
+	addresses := []string{s.Address}
+	for _, static := range w.cfg.Settings.Voters() {
+		if static.ID == s.ID {
+			addresses = append(addresses, net.JoinHostPort(static.Host, strconv.Itoa(int(static.Port))))
+		}
+	}
+	return addresses
+}
+
+// summoner returns a function that returns the summons for the member at an address, or nil.
+func (w *Watch) summoner(own Standing) func(address string) *summons {
+	q := w.quorum.Load()
+	img, servers := q.LastKnown(), q.Servers()
+	return func(address string) *summons {
+		i := slices.IndexFunc(servers, func(s raft.Server) bool { return slices.Contains(w.addressesOf(s), address) })
+		if i < 0 {
+			return nil
+		}
+		return &summons{Cluster: own.Cluster, Node: servers[i].ID, Address: address, Voters: []string{own.Address}, NoQuorum: !own.Led,
+			ZooKeeper: w.cfg.Settings.ZooKeeper().Connect, Listener: login.RegisteredKind(img, own.Address),
+			Dirs: img.RecordedDirs(servers[i].ID)}
+	}
+}
+
+func (w *Watch) explain(v *verdict) error {
+	q := w.quorum.Load()
+	if v.successor.ID == "" && len(v.needs) == 0 {
+		return cmp.Or(v.lost, &LostQuorumError{Emptied: v.emptied, Survivor: q.ID, Servers: q.Servers()})
+	}
+	e := &ReplacedError{Evidence: v.evidence(), Nodes: v.summoned, Servers: q.Servers(), Theirs: v.needs}
+	if q.Obstacle == "" && v.successor.ID != "" && w.fits(v.successor) {
+		e.Own = w.cfg.Dirs
+	}
+	return e
+}
+
+// Report logs why the node waits for other nodes, and keeps that for Explain.
+func (w *Watch) Report(problem error) {
+	w.problem.Store(&problem)
+	w.noteWaiting()
+	w.log(problem)
+}
+
+func (w *Watch) log(problem error) {
+	if w.logged.IsNew(time.Now(), time.Minute, problem.Error()) {
+		w.cfg.Log.Error("nodes of the cluster have lost their data", "error", problem)
+	}
+}
+
+// HasEnded reports whether the Watch has ended the run.
+func (w *Watch) HasEnded() bool { return w.ending.Load() != nil }
+
+// Problem returns why the node waits for other nodes' data, or "". w may be nil.
+func (w *Watch) Problem() string {
+	if w != nil {
+		if problem := w.problem.Load(); problem != nil {
+			return (*problem).Error()
+		}
+	}
+	return ""
+}
+
+// LostQuorum returns the proof that the cluster has no quorum, or nil.
+func (w *Watch) LostQuorum() (lost *LostQuorumError) {
+	if problem := w.problem.Load(); problem != nil {
+		errors.As(*problem, &lost)
+	}
+	return lost
+}
+
+// explainRounds covers the time until an active controller misses a member and summons it.
+const explainRounds = 6
+
+// Explain returns the error with which a run should end instead of err. A stream that was opened before both ends
+// knew their origins can connect two clusters with the same id, which Raft takes for a rollback.
+func (w *Watch) Explain(ctx context.Context, err error) error {
+	if q := w.quorum.Load(); q != nil && errors.As(q.Err(), new(*controller.RollbackError)) {
+		own := w.Standing()
+		for round := 0; round < explainRounds && own.State == Member && !w.HasEnded(); round++ {
+			if v, _ := w.survey(ctx, own); v != nil && v.successor.ID != "" {
+				w.follow(own, v, emptyRounds)
+				w.problem.Store(new(w.explain(v)))
+				break
+			} else if !w.continues() || steady.Sleep(ctx, roundPause) != nil {
+				break
+			}
+		}
+	}
+	if ending := w.ending.Load(); ending != nil {
+		return ending
+	}
+	if problem := w.problem.Load(); problem != nil && !errors.As(err, new(*Departure)) {
+		return fmt.Errorf("%w: %w", err, *problem)
+	}
+	return err
+}

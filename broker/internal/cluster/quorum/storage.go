@@ -1,0 +1,36 @@
+package quorum
+
+import (
+	"context"
+
+	"weir/broker/internal/cluster/rpc"
+	"weir/controller"
+	"weir/internal/net/handshake"
+)
+
+type storageUpdate struct {
+	Node    int32
+	Storage controller.NodeStorage
+}
+
+// RecordStorage asks the active controller to record this node's directories. One of an earlier version ignores that.
+func (q *Quorum) RecordStorage(ctx context.Context, storage controller.NodeStorage) error {
+	u := storageUpdate{q.cfg.NodeID, storage}
+	switch id, address := q.cfg.Node.LeaderAddress(); {
+	case id < 0:
+		return errNoLeader
+	case id == q.cfg.NodeID:
+		return q.storeStorage(ctx, u)
+	default:
+		return q.cfg.Calls.Call(ctx, address, rpc.Status, statusQuestion{Storage: &u}, new(struct{}))
+	}
+}
+
+func (q *Quorum) storeStorage(ctx context.Context, u storageUpdate) error {
+	if q.cfg.Node.Serving() && q.cfg.Node.Image().Storage(u.Node).Equal(u.Storage) {
+		return nil
+	}
+	ctx, cancel := handshake.WithTimeout(ctx, changeTimeout)
+	defer cancel()
+	return q.cfg.Node.Propose(ctx, u.Storage.Record(u.Node))
+}

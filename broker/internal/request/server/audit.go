@@ -1,0 +1,28 @@
+package server
+
+import (
+	"errors"
+	"net"
+
+	"weir/internal/net/socket"
+	"weir/internal/report/audit"
+)
+
+// auditFailure records a failed authentication. An empty operation is that of a client.
+func (c *conn) auditFailure(operation string, err error) {
+	var op *net.OpError
+	if errors.As(err, &op) && op.Addr != nil { // its text has the remote port, which differs each time
+		err = socket.Cause(err)
+	}
+	e := audit.Event{
+		Address: c.nc.RemoteAddr().String(), Listener: c.session.ListenerName,
+		Operation: operation, Reason: err.Error(),
+	}
+	if c.login != nil {
+		e.Principal = c.login.claimed
+		if c.login.isRepeated {
+			e.Principal, e.Operation = c.session.Principal, "Reauthenticate"
+		}
+	}
+	c.srv.audit.AuthenticationFailed(e)
+}

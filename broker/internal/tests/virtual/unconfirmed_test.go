@@ -1,0 +1,53 @@
+//go:build synctests
+
+package virtual
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+
+	"weir/internal/sys/direntry"
+	"weir/internal/testkit/testseed"
+)
+
+// The first broker is killed at every third file operation of its bootstrap, and another one bootstraps the cluster.
+func TestUnconfirmedBootstrapIsDiscarded(t *testing.T) {
+	Run(t, inImage(Options{Nodes: 2, Layout: withZooKeeper}), func(c *Cluster) {
+		for nth, wasMarked := 1+int(testseed.Get(t)%3), false; ; nth += 3 {
+			c.Stop(1, 2)
+			c.Wipe(1)
+			c.Wipe(2)
+			c.Start(1)
+			c.CrashMidway(Kill, 1, nth)
+			_, err := os.Stat(filepath.Join(c.logDirs(1)[0], direntry.UnconfirmedBootstrap))
+			if wasMarked && err != nil {
+				return // it is confirmed
+			}
+			wasMarked = err == nil
+			for _, id := range []int32{2, 1} {
+				c.Start(id)
+				c.AwaitReady(id)
+			}
+			if first, second := *c.Metadata(1).ClusterID, *c.Metadata(2).ClusterID; first != second {
+				c.Fatalf("after a kill at file operation %d, the brokers serve the clusters %s and %s", nth, first, second)
+			}
+		}
+	})
+}
+
+// An earlier release ignores the mark, and serves clients.
+func TestUnconfirmedClusterWithTopicsIsKept(t *testing.T) {
+	Run(t, inImage(Options{Nodes: 1, Layout: withZooKeeper}), func(c *Cluster) {
+		c.CreateTopic("orders", []int32{1})
+		c.Write("orders", 3)
+		c.Stop(1)
+		mark := filepath.Join(c.logDirs(1)[0], direntry.UnconfirmedBootstrap)
+		c.Must(os.WriteFile(mark, nil, 0o644))
+		c.Start(1)
+		c.Check()
+		if _, err := os.Stat(mark); err == nil {
+			c.Errorf("%s remains", mark)
+		}
+	})
+}

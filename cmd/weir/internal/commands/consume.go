@@ -1,0 +1,338 @@
+package commands
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"weir/client"
+	"weir/client/jsonline"
+	"weir/schema/records"
+	"weir/schema/serializer"
+)
+
+// Reading says which records Consume prints. Each field that is set leaves out more of them.
+type Reading struct {
+	Topic      string
+	Partitions []int32   // nil for all
+	Offset     string    // the first offset in each partition, for parseOffset; "" for the start
+	Since      time.Time // only records of this time or later
+	Until      time.Time // only records before this time
+	Where      string    // only records that match this filter
+	Last       *int      // only this number of records, the newest; nil for all
+	Count      *int      // stop after this number of records; nil for no limit
+	Follow     bool      // wait for new records
+	Keys       bool      // print keys too
+	Schemas
+
+	MoreTopics []string      // are read like Topic
+	Unordered  bool          // prints records as they arrive, instead of merging the partitions by time
+	Timeout    time.Duration // 0 for none
+	Format     string        // a template with FormatPlaceholders, instead of lines
+	JSONValues bool          // with Options.JSON, values that are JSON objects or arrays are not strings
+}
+
+// Consume prints the records that a topic has now. With Follow, it also prints new records. It
+// fails if it could not read or print one of them, or if the Timeout expires before the Count.
+func Consume(ctx context.Context, o Options, s Streams, what Reading) error {
+	r := &reader{what: what, progress: newProgress(s.Err, "read"), toTerminal: Terminal(s.Out)}
+	r.topics = slices.Compact(slices.Sorted(slices.Values(append([]string{what.Topic}, what.MoreTopics...))))
+	var err error
+	if r.template, err = parseTemplate(what.Format); err != nil {
+		return fmt.Errorf("--format: %w", err)
+	}
+	r.printsKeys = o.JSON || what.Keys || r.template.uses('k')
+	r.printsValues = r.template == nil || r.template.uses('s')
+	if what.Timeout > 0 {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, what.Timeout)
+		defer cancel()
+	}
+	err = r.run(ctx, o, s)
+	if what.Timeout == 0 || !errors.Is(err, context.DeadlineExceeded) || ctx.Err() == nil {
+		return err
+	}
+	progress := count(r.formatted, "record")
+	if what.Count != nil {
+		progress = fmt.Sprintf("%d of %s", r.formatted, count(*what.Count, "record"))
+	}
+	text := fmt.Sprintf("--timeout %v has expired after %s, so the output is incomplete", what.Timeout, progress)
+	if errors.Is(err, client.ErrCaughtUp) || err.Error() == ctx.Err().Error() {
+		return errors.New(text)
+	}
+	return fmt.Errorf("%s: %s", text, strings.TrimSuffix(err.Error(), "\n"+ctx.Err().Error()))
+}
+
+func (r *reader) run(ctx context.Context, o Options, s Streams) error {
+	c, err := Connect(ctx, o, s)
+	if err != nil {
+		return errors.Join(err, ctx.Err())
+	}
+	defer c.Close()
+	r.Session = c
+	what, topics := r.what, "topic "+r.what.Topic
+	if len(r.topics) > 1 {
+		topics = "topics " + strings.Join(r.topics, ", ")
+	}
+	if r.toTerminal && what.Where == "" && what.Until.IsZero() {
+		r.out = nil // the records themselves show the progress
+	}
+	r.matcher, err = c.newMatcher(ctx, what.Topic, Filter{what.Where, what.Schemas})
+	if what.Readable && errors.Is(err, records.ErrNoRegistry) {
+		r.noRegistry = err
+	} else if err != nil {
+		return err
+	}
+	for _, part := range [...]records.Part{records.Key, records.Value} {
+		if files := r.matcher.codec.Files; files[part.Subject(what.Topic)] != nil {
+			for _, name := range r.topics {
+				files[part.Subject(name)] = files[part.Subject(what.Topic)]
+			}
+		}
+	}
+	r.decoder = decoder{ctx: ctx, codec: r.matcher.codec, schemas: what.UseSchemas, readable: what.Readable,
+		needsRegistry: r.noRegistry != nil, namesTopic: len(r.topics) > 1, told: map[string]bool{},
+		tell: func(problem string) {
+			r.clear()
+			fmt.Fprintf(s.Err, "%s: %s\n", c.Server, escapeHidden(problem)) // it can quote the data
+		}}
+	r.decoder.codec.OnGuess, r.matcher.codec.OnGuess = r.decoder.tellOnce, r.decoder.tellOnce
+	ranges, err := r.plan(ctx)
+	if ctx.Err() != nil {
+		return errors.Join(err, r.unread)
+	} else if err != nil {
+		return c.Explain(err)
+	}
+	if what.Follow {
+		r.warnHeldBack()
+	}
+	switch {
+	case what.Follow && r.unread != nil:
+	case what.Count != nil && *what.Count == 0:
+		r.held = nil
+	case what.Last != nil:
+		err = r.readLast(ctx, ranges, *what.Last)
+	default:
+		err = r.read(ctx, ranges, client.Stream{Follow: what.Follow, ByTime: !what.Unordered}, r.format)
+	}
+	r.clear()
+	r.warnHints()
+	if omitted := r.matcher.filter.Omissions(); omitted != "" {
+		r.warn("%s", omitted)
+	}
+	if r.enough {
+		r.held = nil
+	}
+	r.warnHeldBack()
+	if r.untested > 0 {
+		err = errors.Join(err, fmt.Errorf("--where omitted %s that could not be decoded, so the output may be incomplete",
+			count(r.untested, "record")))
+	}
+	if err = errors.Join(r.unread, err); err == nil && (what.Timeout == 0 || r.isCut) {
+		err = ctx.Err()
+	}
+	if client.IsDenied(err) {
+		name := what.Topic
+		if denied := deniedPartition(err); denied != nil {
+			name = denied.Topic
+		}
+		return fmt.Errorf("cannot read topic %s: %w", name, c.lacks("Read on topic "+name))
+	}
+	if err == nil || errors.Is(err, context.Canceled) {
+		notes := ""
+		if r.matcher.filter != nil {
+			notes = fmt.Sprintf(", %d scanned", r.records)
+		}
+		if r.aborted > 0 {
+			notes += ", " + count(r.aborted, "aborted record") + " skipped"
+		}
+		fmt.Fprintf(s.Err, "%s: %s of %s%s%s\n", c.Server, count(r.formatted, "record"), topics, notes,
+			r.notDecoded())
+	}
+	return c.explainOffline(ctx, err)
+}
+
+// deniedPartition returns the first partition in a tree of errors that the user may not read, or nil.
+func deniedPartition(err error) *client.PartitionError {
+	if joined, ok := err.(interface{ Unwrap() []error }); ok {
+		all := joined.Unwrap()
+		if i := slices.IndexFunc(all, client.IsDenied); i >= 0 {
+			return deniedPartition(all[i])
+		}
+	}
+	p, _ := errors.AsType[*client.PartitionError](err)
+	return p
+}
+
+type reader struct {
+	*Session
+	*progress
+	what      Reading
+	topics    []string // sorted
+	template  template // nil for lines
+	matcher   *matcher
+	decoder   decoder
+	formatted int      // records
+	hinted    []string // the filter's hints that were printed
+	coded     bool     // a value names a schema, and is printed as it is
+	text      []byte   // formatted, and not yet written
+	enough    bool     // the limit of records is reached, or the output is closed
+
+	printsKeys, printsValues bool
+	noRegistry               error // ends the command at the first record that needs a registry
+
+	// What is left out.
+	isCut    bool     // the context has ended while a record was being decoded
+	unread   error    // of the partitions whose offsets are unknown
+	held     []string // a warning for each partition with an open transaction
+	aborted  int
+	untested int // records that the filter could not decode
+
+	toTerminal bool // asking the system for each record would take longer than printing it
+}
+
+// lookAgain is how often Consume looks for new partitions of a topic that it follows.
+var lookAgain = 10 * time.Second
+
+// read passes the records in ranges to take, and writes what take has formatted. With stream.Follow, it
+// continues at their ends.
+func (r *reader) read(
+	ctx context.Context, ranges []client.TopicRanges, stream client.Stream, take func(*kgo.Record) error,
+) error {
+	stream.Timeout = r.silence
+	if len(r.what.Partitions) == 0 {
+		stream.Discover = lookAgain
+	}
+	stream.Warn = func(text string) {
+		r.clear()
+		r.warn("%s", text)
+	}
+	stream.Refetching = func() {
+		stream.Warn("to merge these partitions by time within its memory, the command fetches batches repeatedly; --unordered is faster")
+	}
+	stream.Take = func(c client.Chunk) (more bool, err error) {
+		r.aborted += c.Aborted
+		for i := 0; i < len(c.Records) && !r.enough && err == nil; i++ {
+			if record := c.Records[i].Record; r.selects(ctx, record) {
+				err = take(record)
+			}
+		}
+		err = errors.Join(err, r.write())
+		if stream.Follow && len(c.Records) == 0 && c.Next >= c.Stable && r.records > 0 {
+			r.warnHints() // the reader has caught up, and may never end
+		}
+		return !r.enough, err
+	}
+	err := client.StreamTopics(ctx, ranges, stream)
+	if r.what.Timeout > 0 && r.what.Count == nil && !r.isCut && errors.Is(err, client.ErrCaughtUp) {
+		return nil // the timeout is the only end that such a read can have
+	}
+	return err
+}
+
+// selects reports whether a record has the wanted time and content. Times can be in another order than
+// offsets, so no offset ends the search for earlier ones.
+func (r *reader) selects(ctx context.Context, record *kgo.Record) bool {
+	r.add(len(record.Key) + len(record.Value))
+	if !r.what.Since.IsZero() && record.Timestamp.Before(r.what.Since) ||
+		!r.what.Until.IsZero() && !record.Timestamp.Before(r.what.Until) {
+		return false
+	}
+	if r.matcher.filter == nil {
+		return true
+	}
+	decoded, err := r.matcher.decode(ctx, record)
+	if err != nil && ctx.Err() != nil {
+		r.isCut = true
+	} else if err != nil {
+		r.untested++
+		r.decoder.report(record, err)
+	}
+	return err == nil && r.matcher.filter.Match(decoded)
+}
+
+// warnHints reports the paths of the filter that no record has had so far.
+func (r *reader) warnHints() {
+	for _, hint := range r.matcher.filter.Hints() {
+		if !slices.Contains(r.hinted, hint) {
+			r.hinted = append(r.hinted, hint)
+			r.clear()
+			r.warn("%s", hint)
+		}
+	}
+}
+
+// format adds a record to the text that write prints.
+func (r *reader) format(record *kgo.Record) (err error) {
+	var key, value records.Decoded
+	if r.what.UseSchemas || r.what.Formats != [2]serializer.Format{} {
+		raw := r.decoder.raw
+		if r.printsValues {
+			value = r.decoder.decode(record, records.Value)
+		}
+		if r.printsKeys {
+			key = r.decoder.decode(record, records.Key)
+		}
+		if r.decoder.lacksRegistry {
+			return fmt.Errorf("offset %d of partition %d of topic %s has a schema id: %w", record.Offset, record.Partition,
+				record.Topic, r.noRegistry)
+		}
+		if r.decoder.raw > raw && r.decoder.ctx.Err() != nil {
+			r.isCut = true
+			return r.decoder.ctx.Err()
+		}
+	} else if r.toTerminal && !r.coded && !records.MayBeLong(record, records.Value) {
+		_, r.coded = records.Find(record, records.Value)
+	}
+	switch {
+	case r.JSON && r.what.JSONValues:
+		r.text, err = jsonline.AppendNested(r.text, record, key, value, r.what.Readable)
+	case r.JSON:
+		r.text, err = jsonline.AppendDecoded(r.text, record, key, value, r.what.Readable)
+	case r.template != nil:
+		r.text, err = r.template.append(r.text, record, textOf(key, record.Key), textOf(value, record.Value), r.toTerminal)
+	default:
+		r.text = appendText(r.text, textOf(key, record.Key), textOf(value, record.Value), r.what.Keys, r.toTerminal)
+	}
+	if err != nil {
+		return err
+	}
+	r.formatted++
+	r.enough = r.what.Count != nil && r.formatted == *r.what.Count
+	return nil
+}
+
+// notDecoded returns a note with the number of keys and values that could not be decoded. Without a
+// decoder, the note names the flag that decodes them.
+func (r *reader) notDecoded() string {
+	switch {
+	case r.coded:
+		return ". Records have schemas: --readable shows them as JSON"
+	case r.decoder.raw == 0:
+		return ""
+	}
+	return ", " + strconv.Itoa(r.decoder.raw) + " keys or values not decoded"
+}
+
+// write prints the formatted records. A reader that has left, as with | head, is not an error.
+func (r *reader) write() error {
+	if len(r.text) == 0 {
+		return nil
+	}
+	if r.toTerminal {
+		r.clear()
+	}
+	_, err := r.Out.Write(r.text)
+	r.text = r.text[:0]
+	r.enough = r.enough || err != nil
+	if err == nil || isClosedPipe(err) {
+		return nil
+	}
+	return fmt.Errorf("cannot write the records, so the output is incomplete: %w", err)
+}

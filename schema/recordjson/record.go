@@ -1,0 +1,205 @@
+package recordjson
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"reflect"
+	"slices"
+	"strconv"
+	"strings"
+	"unicode/utf16"
+	"unicode/utf8"
+
+	"weir/schema/serializer"
+)
+
+// Record is a parsed record. It shares no memory with its text.
+type Record struct {
+	Topic      *string
+	Partition  *int32
+	Key, Value Data
+	Timestamp  int64 // in milliseconds since 1970
+	HasTime    bool
+	Headers    []Header
+	// HeadersUnordered is set if the headers were a JSON object. They are in the order of the text.
+	HeadersUnordered bool
+	// Unknown names the fields that were ignored, as in `unknown field "id"`, or is "".
+	Unknown string
+	// Form describes the JSON to encode: Readable, Standard, or "" if the line does not say.
+	Form string
+	// Decoded is the readable copy of the value in a download, or nil if its checksum shows that it is
+	// unedited. Edited is false if there is no checksum.
+	Decoded json.RawMessage
+	Edited  bool
+	Forced  bool // see ForcedSum
+}
+
+// Data is a key or a value.
+type Data struct {
+	Bytes  []byte            // nil for null
+	JSON   json.RawMessage   // as it was written; nil for null, for Base64, and with a Format
+	Format serializer.Format // that has converted the JSON to Bytes, or ""
+	// Encode says that JSON has to be encoded with Schema, and that Bytes must not be written.
+	Encode bool
+	Schema Schema
+	// Verbatim says that Bytes is encoded already, because the line has its decoded copy.
+	Verbatim bool
+}
+
+// ErrNotRecord is the error for an object without a known field. It is probably a plain value.
+var ErrNotRecord = errors.New(`the object has no record field, such as "key" or "value"`)
+
+// ErrNoValue is the error for an object that has unknown fields and no value.
+var ErrNoValue = errors.New(`there is no "value": correct the name, or add "value": null for a tombstone`)
+
+// Parse parses a value that Splitter has returned. Unknown fields are an error if the record has no
+// value: the value may be in one of them, and a null value deletes its key from a compacted topic.
+func Parse(text []byte) (r Record, err error) {
+	var l line
+	if strictErr := Decode(text, &l); strictErr != nil {
+		if r.Unknown, err = decodeKnown(text, &l, strictErr); err != nil {
+			return r, err
+		}
+	}
+	if l.Decoded != nil && !l.hasValue() {
+		r.Unknown = `unknown field "decoded"`
+	}
+	switch {
+	case l.hasValue():
+	case reflect.ValueOf(l).IsZero() && r.Unknown != "":
+		return r, fmt.Errorf("%s: %w", r.Unknown, ErrNotRecord)
+	case string(text) == "null" || len(bytes.Trim(text, "{} \t")) == 0:
+		return r, ErrNotRecord
+	case r.Unknown != "":
+		return r, fmt.Errorf("%s, and %w", r.Unknown, ErrNoValue)
+	}
+	r.Topic, r.Partition = l.Topic, l.Partition
+	if r.Key, err = content("key", first(l.Key), l.KeyBase64, l.KeyUnderscored); err != nil {
+		return r, err
+	}
+	r.Value, err = content("value", first(l.Value, l.Payload), l.ValueBase64, l.ValueUnderscored)
+	if err != nil {
+		return r, err
+	}
+	if err := l.addSchemas(&r); err != nil {
+		return r, err
+	}
+	if r.Timestamp, r.HasTime, err = l.unixMs(); err != nil {
+		return r, err
+	}
+	if l.HeaderList != nil { // decoded already, so the whole text is checked
+		if err := checkEscapes(text); err != nil {
+			return r, err
+		}
+	}
+	r.HeadersUnordered = l.HeaderList == nil && bytes.HasPrefix(l.Headers, []byte("{"))
+	r.Headers, err = l.allHeaders()
+	return r, err
+}
+
+// decodeKnown decodes an object that Decode has rejected, if unknown fields are its only problem.
+func decodeKnown(text []byte, l *line, strictErr error) (unknown string, err error) {
+	var fields map[string]json.RawMessage
+	if json.Unmarshal(text, &fields) != nil {
+		return "", strictErr
+	}
+	*l = line{}
+	if err := json.Unmarshal(text, l); err != nil {
+		return "", explain(err)
+	}
+	var names []string
+	for _, name := range slices.Sorted(maps.Keys(fields)) {
+		if !slices.ContainsFunc(knownFields, func(known string) bool { return strings.EqualFold(known, name) }) {
+			names = append(names, strconv.Quote(name))
+		}
+	}
+	switch len(names) {
+	case 0: // a field of a header
+		return strictErr.Error(), nil
+	case 1:
+		return "unknown field " + names[0], nil
+	}
+	return "unknown fields " + strings.Join(names, ", "), nil
+}
+
+var knownFields = func() (names []string) {
+	for field := range reflect.TypeFor[line]().Fields() {
+		names = append(names, field.Tag.Get("json"))
+	}
+	return names
+}()
+
+// Decode decodes one JSON object into a struct. Unknown fields are an error. Errors name no Go
+// types.
+func Decode(text []byte, to any) error {
+	d := json.NewDecoder(bytes.NewReader(text))
+	d.DisallowUnknownFields()
+	if err := d.Decode(to); err != nil {
+		return explain(err)
+	}
+	if len(bytes.TrimSpace(text[d.InputOffset():])) > 0 {
+		return errors.New("there is more than one JSON object on this line")
+	}
+	return nil
+}
+
+func explain(err error) error {
+	mistyped, ok := errors.AsType[*json.UnmarshalTypeError](err)
+	switch {
+	case ok && mistyped.Field != "":
+		return fmt.Errorf("%s: want %s, not a JSON %s", mistyped.Field, jsonKind(mistyped.Type.Kind()), mistyped.Value)
+	case ok:
+		return fmt.Errorf("want a JSON object on each line, not a JSON %s", mistyped.Value)
+	case errors.Is(err, io.ErrUnexpectedEOF):
+		return errors.New("the JSON object does not end on this line")
+	}
+	return errors.New(strings.TrimPrefix(err.Error(), "json: "))
+}
+
+func jsonKind(kind reflect.Kind) string {
+	switch {
+	case kind >= reflect.Int && kind <= reflect.Int64:
+		return "an integer"
+	case kind == reflect.Slice:
+		return "a list"
+	case kind == reflect.Map || kind == reflect.Struct:
+		return "an object"
+	}
+	return "a " + kind.String()
+}
+
+// CheckText rejects JSON in which encoding/json would replace something with U+FFFD.
+func CheckText(text []byte) error {
+	if !utf8.Valid(text) {
+		return errEncoding
+	}
+	return checkEscapes(text)
+}
+
+// checkEscapes rejects half a surrogate pair in valid JSON, which encoding/json turns into U+FFFD.
+func checkEscapes(text []byte) error {
+	escape := func(at int) rune {
+		if at+6 > len(text) || text[at] != '\\' || text[at+1] != 'u' {
+			return 0
+		}
+		n, _ := strconv.ParseUint(string(text[at+2:at+6]), 16, 16) // the JSON is valid
+		return rune(n)
+	}
+	for i := 0; i < len(text); i++ {
+		if text[i] != '\\' {
+			continue
+		}
+		if r := escape(i); utf16.IsSurrogate(r) {
+			if utf16.DecodeRune(r, escape(i+6)) == utf8.RuneError {
+				return fmt.Errorf("%s is an unpaired surrogate: write bytes that are not text as Base64", text[i:i+6])
+			}
+			i += 6
+		}
+		i++
+	}
+	return nil
+}

@@ -1,0 +1,236 @@
+package console
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"weir/client"
+	"weir/client/jsonline"
+	"weir/client/producer"
+	"weir/internal/net/httpmemory"
+	"weir/internal/report/partitioner"
+	"weir/schema/recordjson"
+	"weir/schema/serde"
+)
+
+const (
+	importTime = time.Minute // to write the records of one request
+	importCost = 8           // bytes of memory for each byte of their lines
+	// importShown is the number of records that the page shows before it writes a file.
+	importShown = 10
+)
+
+// importPage lets the browser send a file with records. The file can have any size: a script sends
+// a part at a time, first to check all records, then to write them.
+type importPage struct {
+	topicFrame
+	Write string // the command that writes a file
+}
+
+func (s *Console) showImport(k *cluster, r *http.Request) (*page, error) {
+	t, err := k.topic(r.Context(), r.PathValue("topic"))
+	if err != nil {
+		return nil, err
+	}
+	return &page{Template: "import", Title: "Produce to " + t.Topic, Section: "topics",
+		Data: importPage{frame(t, "produce"), s.shell("produce --json " + t.Topic)}}, nil
+}
+
+// importedLines is the response to a part of a file.
+type importedLines struct {
+	Records  int               // that were checked or written
+	Mistake  string            // why not all were, or ""
+	Report   []string          // after a failed write: what became of which lines
+	Warnings map[string]string // by kind
+	Rows     string            // of a table with the first records
+	// The next request begins after Used bytes of this one, and has Resume in its query.
+	Used   int
+	Resume string
+}
+
+// importLines checks the records in a request, or writes them.
+func (s *Console) importLines(w http.ResponseWriter, r *http.Request) {
+	result := importedLines{Warnings: map[string]string{}}
+	w.Header().Set("Content-Type", "application/json")
+	if k, release, err := s.enter(r); err != nil {
+		p := failed(err)
+		result.Mistake = fmt.Sprint(p.Data)
+		w.WriteHeader(p.Status)
+	} else {
+		defer release()
+		ctx, stop := s.watch(k, w, r, nil) // brokers authorize each write
+		defer stop()
+		if body, err := httpmemory.ReadBody(w, r, maxForm, importCost); err != nil {
+			result.Mistake = "Cannot read the lines: " + err.Error() + "."
+		} else if err = k.importBody(r.WithContext(ctx), body, &result); err != nil {
+			result.Mistake = safeText(cmp.Or(revocation(ctx), cause(namePermission(r, err))).Error())
+		}
+	}
+	_ = json.NewEncoder(w).Encode(result) // fails if the browser has gone
+}
+
+// importState is what the browser carries from one part to the next.
+type importState struct {
+	recordjson.Splitter
+	Partitioner partitioner.Kind `json:",omitempty"` // found once, so that a key has one partition
+}
+
+// importPart is the part of a file that one request has. Unless it is the last, it can end in the
+// middle of a record.
+type importPart struct {
+	importState
+	isFirst, isLast bool
+	currentTime     bool // replaces the records' timestamps
+	records         []*kgo.Record
+	numbers         []int // the line of each record, or its element in an array
+}
+
+func newImportPart(query url.Values) (*importPart, error) {
+	p := &importPart{isLast: !query.Has("more"), currentTime: query.Has("current-time")}
+	if resume := query.Get("resume"); resume != "" {
+		if err := json.Unmarshal([]byte(resume), &p.importState); err != nil {
+			return nil, invalid("The position in the file is invalid.")
+		}
+		return p, nil
+	}
+	line, err := strconv.Atoi(query.Get("line"))
+	if err != nil || line < 1 {
+		return nil, invalid("The number of the first line is missing.")
+	}
+	p.Newlines, p.isFirst = line-1, line == 1
+	return p, nil
+}
+
+func (c *cluster) importBody(r *http.Request, body []byte, result *importedLines) error {
+	part, err := newImportPart(r.URL.Query())
+	if err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(r.Context(), importTime)
+	defer cancel()
+	t, err := c.topic(ctx, r.PathValue("topic"))
+	if err != nil {
+		return err
+	}
+	wrong := c.parsePart(ctx, t.Topic, part, body, result)
+	if wrong == nil {
+		var sample *partitioner.Sample
+		part.Partitioner, sample = c.records.place(ctx, t, part.Partitioner, part.records...)
+		if text := describePartitioner(part.Partitioner); text != "" {
+			result.Warnings["partitioner"] = text
+		} else if text = sample.Warning(part.Partitioner, t.Topic); text != "" {
+			result.Warnings["partitioner"] = sentence(text + ". To choose another, use weir produce --json --partitioner")
+		}
+		state, err := json.Marshal(part.importState)
+		result.Resume, wrong = string(state), err
+	}
+	if r.URL.Query().Get("action") != "write" {
+		result.Records = len(part.records)
+		if part.isFirst {
+			result.Rows, err = c.records.drawImported(ctx, part.records)
+		}
+		return errors.Join(wrong, err)
+	}
+	if wrong != nil {
+		return wrong
+	}
+	return c.writePart(ctx, part, result)
+}
+
+// parsePart parses the complete records in body, up to the first mistake.
+func (c *cluster) parsePart(ctx context.Context, topic string, p *importPart, body []byte, result *importedLines) error {
+	policy := c.PolicyOf(ctx, topic)
+	parser := jsonline.Parser{Codec: c.records.codec, Retention: policy.Retention, CurrentTime: p.currentTime,
+		Warn: func(kind, text string) { result.Warnings[kind] = sentence(fmt.Sprintf("%s: %s", p.At, text)) }}
+	for {
+		n, text, err := p.Split(body[result.Used:], p.isLast)
+		result.Used += n
+		if err == nil && text == nil {
+			return nil
+		}
+		record := &kgo.Record{Topic: topic}
+		if err == nil {
+			_, err = parser.ParseRecord(ctx, text, record)
+		}
+		switch {
+		case errors.Is(err, recordjson.ErrNotRecord):
+			err = fmt.Errorf("%w. To produce each line as a value, use weir produce %s", err, topic)
+		case errors.Is(err, jsonline.ErrNoEncoder):
+			err = fmt.Errorf("%w, and this console has no schema registry configured", err)
+		case errors.Is(err, serde.ErrPlaintext):
+			err = fmt.Errorf("%w. Use the application's serializer, or weir produce --ignore-encrypt-rules", err)
+		case err == nil && policy.Compacted && record.Key == nil:
+			err = errors.New("the record has no key, which a compacted topic requires")
+		}
+		if err != nil {
+			return fmt.Errorf("%s: %s", p.At, err.Error()) // not wrapped: the page would show only the cause
+		}
+		p.records = append(p.records, record)
+		p.numbers = append(p.numbers, cmp.Or(p.At.Element, p.At.Line))
+	}
+}
+
+// writePart writes the records of a part. All earlier parts have been acknowledged.
+func (c *cluster) writePart(ctx context.Context, p *importPart, result *importedLines) error {
+	outcome := jsonline.Outcome{Unit: "line"}
+	if p.At.Element > 0 {
+		outcome.Unit = "element"
+	}
+	for _, number := range p.numbers {
+		outcome.Sent(number)
+	}
+	results, err := c.records.write(ctx, p.records...)
+	if err != nil {
+		return err
+	}
+	for i, written := range results {
+		outcome.Done(p.numbers[i], written.Err)
+	}
+	result.Records = outcome.Acknowledged
+	number, err := outcome.Failure()
+	if err == nil {
+		return nil
+	}
+	result.Report = outcome.Report(true, !p.isLast)
+	if client.IsDenied(err) {
+		return err
+	}
+	record, blamed := p.records[slices.Index(p.numbers, number)], outcome.Blame()
+	if producer.IsTooLarge(err) { // the writer has tried this record alone
+		blamed = fmt.Sprintf("%s %d", outcome.Unit, number)
+	}
+	return fmt.Errorf("%s: %s", blamed, cause(c.ProduceError(record, err)).Error())
+}
+
+// drawImported returns the rows of a table with the first records.
+func (c *recordReader) drawImported(ctx context.Context, records []*kgo.Record) (string, error) {
+	var rows []row
+	for _, record := range records[:min(len(records), importShown)] {
+		rows = append(rows, c.row(ctx, record))
+	}
+	var out strings.Builder
+	err := templates()["import"].ExecuteTemplate(&out, "imported", rows)
+	return out.String(), err
+}
+
+// write writes records of one topic, and waits for all of them. Each write has its own client, so no
+// client keeps requesting the metadata of a topic that is later deleted or denied.
+func (c *recordReader) write(ctx context.Context, records ...*kgo.Record) (kgo.ProduceResults, error) {
+	w, err := producer.NewWriter(c.Client.Client)
+	if err != nil {
+		return nil, err
+	}
+	defer w.Close()
+	return w.Write(ctx, records...), nil
+}
