@@ -1,5 +1,5 @@
 # make lint runs these linters on all code, and errcheck and errorlint on the lines that have changed
-# since commit a1cfec24.
+# since the commit CHECKED_SINCE of the Makefile.
 version: "2"
 
 run:
@@ -17,7 +17,7 @@ linters:
     presets: [std-error-handling]
     rules:
       # These packages copy error texts of Kafka's tools and of Confluent's servers.
-      - {path: ^(tools|registry|services/rest/v2|services/rest/v3)/, text: ST1005, linters: [staticcheck]}
+      - {path: ^(cmd/weir/internal/tools|client/stored|schema|services/registry|services/rest/v2|services/rest/v3)/, text: ST1005, linters: [staticcheck]}
   settings:
     staticcheck:
       # The defaults of the staticcheck command.
@@ -25,29 +25,121 @@ linters:
     # Each rule denies imports that must never happen. A pkg is a prefix, unless it ends with $.
     depguard:
       rules:
-        foundation:
+        # The layers of docs/ARCHITECTURE.md, from the bottom. Go itself keeps others out of a directory called internal.
+        leaves:
           list-mode: lax
-          files: ["${config-path}/protocol/**", "${config-path}/config/**", "${config-path}/membership/**", "!$test"]
+          files: ["${config-path}/{protocol,internal}/**", "!$test"]
           allow: [weir/protocol, weir/internal]
-          deny:
-            - {pkg: weir/, desc: almost every package imports this one}
-        internal:
+          deny: &higher
+            - {pkg: weir/, desc: "a layer imports only those below it: see docs/ARCHITECTURE.md"}
+        config:
           list-mode: lax
-          files: ["${config-path}/internal/**", "!$test"]
-          allow: [weir/internal, weir/protocol$]
-          deny:
-            - {pkg: weir/, desc: "every package may import those in internal, so put this one below a layer: see CONTRIBUTING.md"}
-        wal:
+          files: ["${config-path}/config/**", "!$test"]
+          allow: [weir/config, weir/protocol, weir/internal]
+          deny: *higher
+        membership:
+          list-mode: lax
+          files: ["${config-path}/membership/**", "!$test"]
+          allow: [weir/membership, weir/protocol, weir/internal]
+          deny: *higher
+        wal: # knows only record batches; callers pass policies as values
           list-mode: lax
           files: ["${config-path}/wal/**", "!$test"]
           allow: [weir/wal, weir/protocol/record, weir/internal]
+          deny: *higher
+        security:
+          list-mode: lax
+          files: ["${config-path}/security/**", "!$test"]
+          allow: [weir/security, weir/config, weir/protocol, weir/internal]
+          deny: *higher
+        controller: # gets liveness as an argument, not from membership
+          list-mode: lax
+          files: ["${config-path}/controller/**", "!$test"]
+          allow: [weir/controller, weir/security, weir/config, weir/wal, weir/protocol, weir/internal]
+          deny: *higher
+        schema:
+          list-mode: lax
+          files: ["${config-path}/schema/**", "!$test"]
+          allow: [weir/schema, weir/security, weir/config, weir/protocol, weir/internal]
+          deny: *higher
+        client:
+          list-mode: lax
+          files: ["${config-path}/client/**", "!$test"]
+          allow: [weir/client, weir/schema, weir/security, weir/config, weir/protocol, weir/internal]
+          deny: *higher
+        proxy: # works with any Kafka cluster, so it knows neither the broker nor the controller
+          list-mode: lax
+          files: ["${config-path}/proxy/**", "!$test"]
+          allow: [weir/proxy, weir/client, weir/schema, weir/security, weir/config, weir/wal/vfs, weir/protocol, weir/internal]
+          deny: *higher
+        broker:
+          list-mode: lax
+          files: ["${config-path}/broker/**", "!$test"]
+          allow: [weir/broker, weir/client, weir/schema, weir/controller, weir/security, weir/config, weir/wal, weir/membership, weir/protocol, weir/internal]
+          deny: *higher
+        services: # are clients of any cluster, and start no broker
+          list-mode: lax
+          files: ["${config-path}/services/**", "!$test"]
+          allow: [weir/services, weir/broker/metrics, weir/broker/trace, weir/client, weir/schema, weir/security, weir/config, weir/protocol, weir/internal]
+          deny: *higher
+
+        # The groups of broker/internal, from the top.
+        cluster:
+          files: ["${config-path}/broker/internal/cluster/**", "!$test"]
           deny:
-            - {pkg: weir/, desc: the log knows only record batches; callers pass policies as values}
-        state-machines:
-          files: ["${config-path}/controller/**", "${config-path}/broker/internal/coordinator/**", "${config-path}/security/**", "!$test"]
+            - {pkg: weir/broker/internal/node, desc: &group "a group imports only those below it: see docs/ARCHITECTURE.md"}
+        request:
+          files: ["${config-path}/broker/internal/request/**", "!$test"]
           deny:
-            - {pkg: weir/broker, desc: "the broker runs this package, not the other way around"}
+            - {pkg: weir/broker/internal/node, desc: *group}
+            - {pkg: weir/broker/internal/cluster, desc: *group}
+        remote:
+          files: ["${config-path}/broker/internal/remote/**", "!$test"]
+          deny:
+            - {pkg: weir/broker/internal/node, desc: *group}
+            - {pkg: weir/broker/internal/cluster, desc: *group}
+            - {pkg: weir/broker/internal/request, desc: *group}
+        coordinator:
+          files: ["${config-path}/broker/internal/coordinator/**", "!$test"]
+          deny:
+            - {pkg: weir/broker/internal/node, desc: *group}
+            - {pkg: weir/broker/internal/cluster, desc: *group}
+            - {pkg: weir/broker/internal/request, desc: *group}
+            - {pkg: weir/broker/internal/remote, desc: *group}
             - {pkg: weir/membership, desc: liveness reaches this package as an argument}
+        replication:
+          files: ["${config-path}/broker/internal/replication/**", "!$test"]
+          deny:
+            - {pkg: weir/broker/internal/node, desc: *group}
+            - {pkg: weir/broker/internal/cluster, desc: *group}
+            - {pkg: weir/broker/internal/request, desc: *group}
+            - {pkg: weir/broker/internal/remote, desc: *group}
+            - {pkg: weir/broker/internal/coordinator, desc: *group}
+
+        # The groups of internal.
+        net:
+          files: ["${config-path}/internal/net/**", "!$test"]
+          deny:
+            - {pkg: weir/internal/report, desc: *group}
+        sys-and-text:
+          files: ["${config-path}/internal/{sys,text}/**", "!$test"]
+          deny:
+            - {pkg: weir/internal/report, desc: *group}
+            - {pkg: weir/internal/net, desc: *group}
+        test-code:
+          files:
+            - $all
+            - "!${config-path}/{compat-tests,internal/testkit,broker/internal/tests,wal/vfs/vfstest}/**"
+            - "!$test"
+          deny:
+            - {pkg: weir/internal/testkit, desc: &tests only tests may import this}
+            - {pkg: weir/broker/internal/tests, desc: *tests}
+        bubbles:
+          files: [$all, "!${config-path}/internal/testkit/synctest/**", "!**/*example_test.go"]
+          deny:
+            - {pkg: testing/synctest, desc: "it can crash the race detector: use internal/testkit/synctest"}
+
+        # Narrower rules.
         handlers:
           files: ["${config-path}/broker/internal/request/api/**", "!$test"]
           deny:
@@ -59,7 +151,7 @@ linters:
         hooks:
           files:
             - "${config-path}/broker/internal/request/api/**"
-            - "!${config-path}/broker/api/hooks*.go"
+            - "!${config-path}/broker/internal/request/api/hooks*.go"
             - "!${config-path}/broker/internal/request/api/server.go" # declares the fields
             - "!$test"
           deny:
@@ -67,27 +159,18 @@ linters:
             - {pkg: weir/broker/internal/request/observer, desc: *hook}
             - {pkg: weir/broker/internal/request/stale, desc: *hook}
             - {pkg: weir/internal/report/findings, desc: *hook}
-        broker:
-          files: ["${config-path}/broker/**", "!$test"]
+        embedded:
+          files: ["${config-path}/broker/**", "!${config-path}/broker/{control/controlcodec,internal/tests}/**", "!$test"]
           deny:
-            - {pkg: weir/proxy, desc: the broker and the proxy are independent}
             - {pkg: github.com/twmb/franz-go/pkg/kgo, desc: brokers connect to each other through internal/net/peer}
             - {pkg: github.com/prometheus, desc: programs that embed a broker choose their own metrics library}
-        proxy:
-          files: ["${config-path}/proxy/**", "!$test"]
-          deny:
-            - {pkg: weir/broker, desc: the proxy works with any Kafka cluster}
-            - {pkg: weir/controller, desc: the proxy works with any Kafka cluster}
         filters:
           files: ["${config-path}/proxy/filter/**", "!$test"]
           deny:
             - {pkg: weir/proxy$, desc: a filter sees the proxy only through package filter}
             - {pkg: weir/proxy/filter/, desc: filters are independent of each other}
-        clients:
-          files:
-            - "${config-path}/{client,console,cutover,doctor,registry,rest,tools}/**"
-            - "${config-path}/cmd/weir/internal/commands/**"
-            - "!$test"
+        commands:
+          files: ["${config-path}/cmd/weir/internal/{commands,cutover,doctor,tools}/**", "!$test"]
           deny:
             - {pkg: weir/broker$, desc: "this is a client of any cluster, and starts no broker"}
         consensus:

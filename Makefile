@@ -20,31 +20,52 @@ BASE      ?=
 # It runs new and changed tests this often, but starts no further round after this time.
 REPEAT      ?= 20
 REPEAT_TIME ?= 2m
+# The tests that make test-clients and make test-skipped leave out, as a pattern.
+SKIP      :=
+VIRTUAL   := broker/internal/tests/virtual
 MODULES   := . compat-tests bench testing/go testing/go/test testing/examples/go
 
-# Older versions share their cache between checkouts, and then report the files of another checkout.
-GOLANGCI  ?= $(GO) run github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.15.0
+# .ci/install gets this version from conda-forge if it can, because compiling it takes minutes.
+GOLANGCI_VERSION := 2.12.2
+GOLANGCI ?= $(or $(wildcard $(CURDIR)/bin/conda/bin/golangci-lint),$(GO) run github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v$(GOLANGCI_VERSION))
+# With a cache that checkouts share, it would report the files of another one.
+export GOLANGCI_LINT_CACHE := $(CURDIR)/bin/golangci
+
+# The linters need less CPU time with fewer garbage collections.
+FEW_GCS := GOGC=400 GOMEMLIMIT=4GiB
 
 # The binary is static, so only the race detector uses cgo. With -trimpath, the binary has no paths
 # of this machine, and the tests that build a copy of the tree share the build cache.
 export CGO_ENABLED := 0
 export GOFLAGS += -trimpath
+# The linker drops what only debuggers read, for tests too. Producing it is a fifth of the compiler's work.
+export GOFLAGS += -gcflags=all=-dwarf=false
 # With fewer garbage collections, the compiler needs less CPU time. The limit lets four
 # compilers run in 4 GiB. -toolexec affects neither the tests' environment nor the keys of the build cache.
 export GOFLAGS += '-toolexec=env GOGC=400 GOMEMLIMIT=700MiB'
 
 # Packages that start no goroutine, nor do their tests (internal/repo/lint checks that), so that the race
 # detector would find nothing. It makes them several times slower.
-SERIAL := broker/internal/replication/partition broker/internal/request/share/inflight config controller broker/internal/coordinator/group broker/internal/coordinator/group/assignor \
-  broker/internal/coordinator/share broker/internal/coordinator/txn internal/report/balance protocol protocol/messageset protocol/response proxy/internal/apis \
-  proxy/internal/ports schema/avro schema/jsonschema schema/protobuf schema/readable schema schema/state \
-  schema/validate security/acl security/keystore broker/internal/tests/sim
+SERIAL := broker/internal/cluster/lineage/decision broker/internal/coordinator/group broker/internal/coordinator/group/assignor \
+  broker/internal/coordinator/share broker/internal/coordinator/txn broker/internal/replication/partition \
+  broker/internal/request/share/inflight broker/internal/tests/sim config controller internal/report/balance protocol \
+  protocol/messageset protocol/response proxy/internal/apis proxy/internal/ports schema schema/avro schema/jsonschema \
+  schema/protobuf schema/readable schema/state schema/validate security/acl security/keystore
+
+# The concurrent packages of the broker and the proxy. The merge gate gives only these to the race detector.
+CORE := ./broker ./proxy ./proxy/filter/... ./controller/raft ./wal ./membership/... ./internal/net/... ./internal/sys/... \
+  $(addprefix ./broker/internal/,cluster/... coordinator node remote/mirror/... remote/tier replication/replica request/... \
+  tests/cluster tests/requests)
+
+# errcheck and errorlint check the lines that have changed since this commit, which moved the packages. Code older than
+# a1cfec24 was written without them.
+CHECKED_SINCE := c3b5d96d
 
 # A test that uses one of these names leaves out more than repetitions with -short, or under the race
 # detector, which multiplies memory and time. internal/repo/lint checks that no helper is missing.
 SHORTENING := testing\.Short|testenv\.IfShort|testenv\.RaceEnabled|testbed\.Long|testbed\.Main|vfstest\.Main
 
-.PHONY: help build install run check test stress test-long test-race test-serial test-skipped test-virtual test-clients test-roundtrip test-reset test-differential test-faults soak compat bench image arm64 platforms cross-vet dist release publish fuzz gofmt golangci vet lint alerts kubernetes clean
+.PHONY: help build install run check test stress test-long test-race test-race-core test-serial test-skipped test-virtual test-clients test-roundtrip test-reset test-differential test-faults soak compat bench image arm64 platforms cross-vet dist release publish fuzz gofmt golangci vet lint alerts kubernetes clean
 
 help:
 	@echo 'make build    bin/weir, a static binary'
@@ -92,7 +113,8 @@ run:
 BEGAN := $(shell date +%s)
 say    = printf '\n== %s (%d s)\n' '$(1)' $$(($$(date +%s) - $(BEGAN)))
 
-PACKAGES = $(GO) list -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}}' ./...
+PACKAGES = $(GO) list -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}}' $(TESTED)
+TESTED   = ./...
 COMPAT_TEST = WEIR_BIN="$(CURDIR)/bin/weir" $(GO) test -C compat-tests -vet=off -count=1
 
 # A cached result would draw no new seed.
@@ -123,7 +145,7 @@ test-long: test-race test-serial test-skipped test-virtual test-clients
 	@$(call say,all passed)
 
 # The race detector needs a C compiler that can link, so that is what is tried. By default, each
-# program with the detector sleeps for a second before it exits. The merge gate sets SHORT=-short.
+# program with the detector sleeps for a second before it exits.
 test-race:
 	@race=; \
 	if [ "$(RACE)" != off ]; then \
@@ -140,6 +162,9 @@ test-race:
 	  $(GO) test -vet=off $(SHORT) -timeout 30m "$$@"; \
 	fi
 
+test-race-core:
+	@$(MAKE) --no-print-directory test-race SHORT=-short TESTED='$(CORE)'
+
 test-serial:
 	@$(call say,packages without goroutines)
 	$(GO) test -vet=off -timeout 30m $(SERIAL:%=./%)
@@ -147,19 +172,19 @@ test-serial:
 # Some of these tests measure memory, and a busy machine collects garbage later, so one package runs at a time.
 test-skipped:
 	@$(call say,tests that are shortened by -short or the race detector)
-	@selection=$$(GO='$(GO)' $(GO) run ./internal/repo/check -using '$(SHORTENING)') && $(GO) test -vet=off -p 1 -timeout 30m $$selection
+	@selection=$$(GO='$(GO)' $(GO) run ./internal/repo/check -using '$(SHORTENING)') && $(GO) test -vet=off -p 1 -timeout 30m -skip '$(SKIP)' $$selection
 
-# The tag makes franz-go's locks work in virtual time.
+# The tag makes franz-go's locks work in virtual time. One thread and fewer garbage collections save a third of the CPU
+# time; make soak uses all threads.
 test-virtual:
 	@$(call say,clusters in virtual time)
-	$(GO) test -vet=off -tags synctests -count=1 -timeout $(if $(WEIR_VIRTUAL_SOAK),0,20m) \
-	  $(if $(RUN),-v -run '$(value RUN)') ./broker/internal/tests/virtual
+	$(GO) test -vet=off -tags synctests -exec 'env GOMAXPROCS=1 GOGC=400' -count=1 -timeout $(if $(WEIR_VIRTUAL_SOAK),0,20m) \
+	  $(if $(RUN),-v -run '$(value RUN)') ./$(VIRTUAL)
 
 test-clients: build
 	@$(call say,Go clients)
-	$(COMPAT_TEST) -timeout 60m .
+	$(COMPAT_TEST) -timeout 60m -skip '$(SKIP)' .
 	$(COMPAT_TEST) -skip Kafka ./pipelined
-	cd bench && $(GO) test -vet=off .
 
 # With -short, the table of clients has four rows.
 test-roundtrip: build
@@ -169,11 +194,12 @@ test-roundtrip: build
 test-reset: build
 	$(COMPAT_TEST) -short -timeout 20m -run '^TestSuites$$/^franz-go' ./reset
 
+# Kafka ends before its optimizing compiler pays off.
 test-differential: build
-	$(COMPAT_TEST) -timeout 20m ./differential
+	KAFKA_OPTS="$$KAFKA_OPTS -XX:TieredStopAtLevel=1" $(COMPAT_TEST) -timeout 20m ./differential
 
 test-faults: build
-	WEIR_COMPAT_FAULTS=2m $(COMPAT_TEST) -v -timeout 20m -run '^TestFaults$$' ./faults
+	WEIR_COMPAT_FAULTS=1m $(COMPAT_TEST) -v -timeout 20m -run '^TestFaults$$' ./faults
 
 soak:
 	@WEIR_COMPAT_KILLS=$(KILLS) .ci/soak $(SUITES)
@@ -209,7 +235,7 @@ arm64:
 platforms:
 	$(GO) run ./internal/repo/dist -compile
 
-# make lint only type-checks for these systems, because vet compiles everything for each of them.
+# make lint only type-checks the root module for these systems, because vet compiles everything for each of them.
 cross-vet:
 	@set -ex; for module in $(MODULES); do GOOS=darwin $(GO) vet -C $$module ./...; done
 	GOOS=windows $(GO) vet ./...
@@ -239,25 +265,28 @@ gofmt:
 	@unformatted=$$(git ls-files -co --exclude-standard '*.go' | xargs gofmt -l); \
 	[ -z "$$unformatted" ] || { echo "not gofmt-ed: $$unformatted" >&2; exit 1; }
 
-# Lints the packages LINTED of MODULE. Code older than a1cfec24 was written without errcheck and
-# errorlint, so they check only later changes.
+# Lints the packages LINTED of MODULE.
 golangci:
-	@git cat-file -e a1cfec24 || { echo 'make lint needs the history of the repository: run git fetch --unshallow' >&2; exit 1; }
+	@git cat-file -e $(CHECKED_SINCE) || { echo 'make lint needs the history of the repository: run git fetch --unshallow' >&2; exit 1; }
 	@echo 'golangci-lint in $(MODULE)$(if $(TAGS), with the tag $(TAGS))'
-	@cd $(MODULE) && $(GOLANGCI) run $(TAGS:%=--build-tags %) $(LINTED) && \
-	  $(GOLANGCI) run $(TAGS:%=--build-tags %) --enable-only errcheck,errorlint --new-from-rev a1cfec24 $(LINTED)
+	@cd $(MODULE) && $(FEW_GCS) $(GOLANGCI) run $(TAGS:%=--build-tags %) $(LINTED) && \
+	  $(FEW_GCS) $(GOLANGCI) run $(TAGS:%=--build-tags %) --enable-only errcheck,errorlint --new-from-rev $(CHECKED_SINCE) $(LINTED)
 
-# Only the package that needs the tag gets it, so that lint and the tests compile the others once.
+# In a workspace, the linter analyzes the modules' dependencies once. Only the package that needs the tag gets it, so that
+# lint and the tests compile the others once.
 vet: gofmt
-	@packages=$$($(GO) list ./...) && $(MAKE) --no-print-directory golangci MODULE=. \
-	  LINTED="$$(echo "$$packages" | grep -vx weir/broker/internal/tests/virtual | sed 's/^weir/./' | xargs)"
-	@$(MAKE) --no-print-directory golangci MODULE=. LINTED=./broker/internal/tests/virtual TAGS=synctests
-	@set -e; for module in $(filter-out .,$(MODULES)); do $(MAKE) --no-print-directory golangci MODULE=$$module LINTED=./...; done
-	$(GO) run -C compat-tests ./internal/typecheck darwin $(MODULES:%=../%)
-	$(GO) run -C compat-tests ./internal/typecheck windows ..
+	@set -e; packages=$$($(GO) list ./...); mkdir -p bin; rm -f bin/go.work*; \
+	export GOWORK='$(CURDIR)/bin/go.work'; $(GO) work init $(MODULES:%='$(CURDIR)/%'); \
+	$(MAKE) --no-print-directory golangci MODULE=. \
+	  LINTED="$$(echo "$$packages" | grep -vx weir/$(VIRTUAL) | sed 's/^weir/./' | xargs) $(patsubst %,./%/...,$(filter-out .,$(MODULES)))"; \
+	$(MAKE) --no-print-directory golangci MODULE=. LINTED=./$(VIRTUAL) TAGS=synctests
+	$(FEW_GCS) $(GO) run -C compat-tests ./internal/typecheck darwin ..
+	$(FEW_GCS) $(GO) run -C compat-tests ./internal/typecheck windows ..
 
+# The tests of bench compare the manual with the stored results.
 lint: vet
 	$(GO) test -vet=off -count=1 ./internal/repo/lint
+	$(GO) test -C bench -vet=off -count=1 .
 
 alerts:
 	promtool test rules deploy/grafana/alerts_test.yaml

@@ -61,10 +61,10 @@ func Start(ctx context.Context, cfg Config) (*Broker, error) {
 // start begins a run. The previous one has stopped.
 func (b *Broker) start(ctx context.Context, cfg Config) error { return b.startAfter(ctx, cfg, nil) }
 
-// startAfter is start after a run that has left its cluster, unless departure is nil.
-func (b *Broker) startAfter(ctx context.Context, cfg Config, departure *lineage.Departure) error {
+// startAfter is start after a run that has left its cluster, unless next is nil.
+func (b *Broker) startAfter(ctx context.Context, cfg Config, next *lineage.Rejoin) error {
 	c := nodeConfig(cfg)
-	c.Departure = departure
+	c.Rejoin = next
 	c.Tap, c.Stale = &b.tap, &b.stale
 	if b.cluster != nil {
 		c.Peers, c.Stale = &b.cluster.peers, &b.cluster.stale
@@ -76,8 +76,8 @@ func (b *Broker) startAfter(ctx context.Context, cfg Config, departure *lineage.
 		c.Faults, c.Listen = b.supervisor.Faults(), b.ports.listen(c.Listen)
 	}
 	n, err := node.Start(ctx, c)
-	if errors.As(err, &departure) {
-		return b.startAfter(ctx, cfg, departure)
+	if errors.As(err, &next) {
+		return b.startAfter(ctx, cfg, next)
 	}
 	if err != nil {
 		return syserr.ExplainDenied(err)
@@ -98,8 +98,8 @@ func (b *Broker) startAfter(ctx context.Context, cfg Config, departure *lineage.
 
 func closeAfterFault(b *Broker, n *node.Node, cfg Config) {
 	fault := n.AwaitFault()
-	if departure, ok := errors.AsType[*lineage.Departure](fault); ok {
-		fault = rejoin(b, n, cfg, departure)
+	if next, ok := errors.AsType[*lineage.Rejoin](fault); ok {
+		fault = rejoin(b, n, cfg, next)
 	}
 	if fault == nil {
 		return
@@ -111,7 +111,7 @@ func closeAfterFault(b *Broker, n *node.Node, cfg Config) {
 }
 
 // rejoin replaces a run that has left its cluster. The process stays, because a container may have no restart policy.
-func rejoin(b *Broker, n *node.Node, cfg Config, departure *lineage.Departure) error {
+func rejoin(b *Broker, n *node.Node, cfg Config, next *lineage.Rejoin) error {
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
 	done := make(chan struct{})
@@ -124,11 +124,11 @@ func rejoin(b *Broker, n *node.Node, cfg Config, departure *lineage.Departure) e
 	b.stopRejoin = func() { cancel(); <-done }
 	b.mu.Unlock()
 	if err := n.Close(); errors.Is(err, dirguard.ErrReplaced) {
-		return err // the departure does not apply to that directory
+		return err // the rejoin does not apply to that directory
 	} else if err != nil {
 		n.Log().Warn("error during shutdown", "error", err.Error())
 	}
-	err := b.startAfter(ctx, cfg, departure)
+	err := b.startAfter(ctx, cfg, next)
 	if err == nil {
 		n.Log().Info("serving clients again as " + b.Ready())
 		return nil
@@ -166,7 +166,7 @@ func (b *Broker) close(failed node.Instance, fault error) error {
 	b.mu.Unlock()
 	err := n.Close()
 	end.once.Do(func() {
-		if _, hasLeft := errors.AsType[*lineage.Departure](n.Fault()); !hasLeft {
+		if _, hasLeft := errors.AsType[*lineage.Rejoin](n.Fault()); !hasLeft {
 			fault = cmp.Or(fault, n.Fault())
 		}
 		end.err = cmp.Or(fault, err)
@@ -185,9 +185,6 @@ func (b *Broker) Wait() error {
 	<-end.done
 	return end.err
 }
-
-// Current returns b, which always describes the current run.
-func (b *Broker) Current() *Broker { return b }
 
 // Addr returns the bound address (host:port) of the first listener for clients.
 func (b *Broker) Addr() string { return node.Of(b).Addr() }

@@ -6,6 +6,9 @@ import (
 	"log"
 	"os"
 
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
 	"weir/broker"
 	"weir/config"
 )
@@ -32,12 +35,17 @@ func ExampleStart() {
 	defer b.Close()
 
 	// Any Kafka client can connect to b.Addr().
-	status, err := broker.ReadClusterStatus(context.Background(), b.Addr())
+	client, err := kgo.NewClient(kgo.SeedBrokers(b.Addr()))
 	if err != nil {
 		log.Fatal(err)
 	}
-	fmt.Printf("broker %d is %s\n", status.Members[0].ID, status.Members[0].Broker)
-	// Output: broker 7 is alive
+	defer client.Close()
+	brokers, err := kadm.NewClient(client).ListBrokers(context.Background())
+	if err != nil {
+		log.Fatal(err)
+	}
+	fmt.Println("brokers:", brokers.NodeIDs())
+	// Output: brokers: [7]
 }
 
 // Start three brokers as one cluster in this process, and stop one of them.

@@ -36,9 +36,8 @@ type Recovery struct {
 	// Retained are the retention limits that become -1 because they would delete rescued records, as topic(config=value).
 	Retained     []string
 	NewClusterID string // with RecoveryOptions.NewCluster
-	// Outdated are the survivors that run an earlier version. If there are any, the cluster neither limits the offsets
-	// of groups nor ends open transactions.
-	Outdated []int32
+	// Histories describe the nodes and the newest record of each history, if any is abandoned.
+	Histories []string
 }
 
 // RecoveryOptions are the flags of weir cluster recover; see docs/backup.md.
@@ -55,16 +54,12 @@ type RecoveryOptions struct {
 
 // Recover rebuilds the metadata quorum after most voters are lost for good. c is the configuration
 // of a stopped node with the controller role, which becomes the only voter. The other surviving
-// nodes must be running; they continue when this node is started.
+// nodes must be running; they continue when this node is started. For restored backups, they
+// should run Standby instead.
 //
 // Nothing is changed unless confirm returns nil. Recover fails if a controller or a majority of the
 // voters responds. After an interruption, it can be called again.
-func (c Config) Recover(ctx context.Context, confirm func(Recovery) error) error {
-	return c.RecoverWith(ctx, RecoveryOptions{}, confirm)
-}
-
-// RecoverWith is Recover with options, for restored backups. The other nodes should run Standby.
-func (c Config) RecoverWith(ctx context.Context, o RecoveryOptions, confirm func(Recovery) error) error {
+func (c Config) Recover(ctx context.Context, o RecoveryOptions, confirm func(Recovery) error) error {
 	return nodeConfig(c).Recover(ctx, recovery.Options(o), func(s recovery.Summary) error { return confirm(Recovery(s)) })
 }
 

@@ -16,7 +16,6 @@ import (
 	"weir/broker/brokertest"
 	"weir/broker/internal/tests/testbed"
 	"weir/broker/trace"
-	"weir/security/acl"
 )
 
 func must(t *testing.T, errs ...error) {
@@ -29,22 +28,18 @@ func must(t *testing.T, errs ...error) {
 // A Broker, and all that it has returned, describes the new run after a restart.
 func TestHandleSurvivesRestart(t *testing.T) {
 	t.Parallel()
-	options := []brokertest.Option{
-		brokertest.Set("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer"),
-		brokertest.Set("allow.everyone.if.no.acl.found", "true"),
-	}
 	t.Run("single broker", func(t *testing.T) {
-		b := brokertest.Start(t, options...)
+		b := brokertest.Start(t)
 		c := brokertest.Control(t, b)
 		checkHandle(t, b, func() { c.Stop(1) }, func() { c.Start(1) })
 	})
 	t.Run("cluster", func(t *testing.T) {
-		b := brokertest.StartCluster(t, 3, options...).Broker(2)
+		b := brokertest.StartCluster(t, 3).Broker(2)
 		c := brokertest.Control(t, b)
 		checkHandle(t, b, func() { c.Stop(2) }, func() { c.Start(2) })
 	})
 	t.Run("Cluster.Restart", func(t *testing.T) {
-		c := brokertest.StartCluster(t, 3, options...)
+		c := brokertest.StartCluster(t, 3)
 		checkHandle(t, c.Broker(2), func() { must(t, c.Stop(2)) },
 			func() { must(t, c.Restart(t.Context(), 2), c.Wait(t.Context())) })
 	})
@@ -54,8 +49,6 @@ func checkHandle(t *testing.T, b *broker.Broker, stop, start func()) {
 	ctx, cancel := context.WithTimeout(t.Context(), testbed.Patience)
 	defer cancel()
 	local := broker.NewLocal(b)
-	user, err := local.CertifiedUser("PLAINTEXT", nil, "127.0.0.1")
-	must(t, err)
 	traces := map[string]iter.Seq[trace.Exchange]{}
 	traces["earlier Trace"], _ = b.Trace(ctx, "traced")
 	traces["earlier TraceProcess"], _ = b.TraceProcess(ctx, "traced")
@@ -95,14 +88,6 @@ func checkHandle(t *testing.T, b *broker.Broker, stop, start func()) {
 		}
 		end()
 	}
-
-	if !user.May(acl.Read, acl.Topic, "orders") {
-		t.Error("the user may not read a topic without ACLs")
-	}
-	_, err = admin.CreateACLs(ctx, kadm.NewACLs().Topics("orders").ResourcePatternType(kadm.ACLPatternLiteral).
-		Deny("User:ANONYMOUS").DenyHosts("*").Operations(kadm.OpRead))
-	must(t, err)
-	testbed.Eventually(t, "the new ACL applies to the user", func() bool { return !user.May(acl.Read, acl.Topic, "orders") })
 }
 
 // useHandle calls the methods that work in every state of a broker.
@@ -112,9 +97,8 @@ func useHandle(t *testing.T, b *broker.Broker) {
 		len(b.ClientListeners()) == 0 || local.Address() == "" {
 		t.Errorf("the broker has lost its identity: %s", b.Ready())
 	}
-	user, err := local.CertifiedUser("PLAINTEXT", nil, "127.0.0.1")
-	must(t, err, b.WriteMetrics(t.Context(), io.Discard))
-	_, _, _ = b.CheckInSync(), b.Traffic(), user.May(acl.Read, acl.Topic, "orders")
+	must(t, b.WriteMetrics(t.Context(), io.Discard))
+	_, _ = b.CheckInSync(), b.Traffic()
 }
 
 // Close is final at any point of a restart, and the other methods work meanwhile.

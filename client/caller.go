@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"weir/internal/sys/steady"
 	"weir/protocol"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -98,9 +99,7 @@ func (c *caller) retry(
 		if final := permanent(err); final != nil {
 			return nil, final
 		}
-		select {
-		case <-limited.Done():
-		case <-time.After(pause):
+		if steady.Sleep(limited, pause) == nil {
 			continue
 		}
 		if ctx.Err() != nil {

@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/report/findings"
+	"weir/internal/text/quantity"
 )
 
 // groupFindings returns the findings that two looks at the groups agree on.
@@ -284,7 +285,7 @@ func derivedLoss(group, topic string, amounts map[int32]int64) findings.Finding 
 	f := findings.LostRecords(group, topic, findings.Client{}, amounts)
 	f.Evidence = fmt.Sprintf("The group has members, and its committed offset is below the log start offset in %s: "+
 		"retention or DeleteRecords removed %s that it has not committed. It may not have read them.",
-		plural(len(amounts), "partition"), plural(sum, "offset"))
+		quantity.Of(len(amounts), "partition"), quantity.Of(sum, "offset"))
 	f.Fix += " If the application had read the records, check that it commits."
 	return f
 }

@@ -5,4 +5,7 @@
 // client, because the tools print them and scripts search for them.
 //
 // The everyday commands and the console share Reader, which reads the records of topics.
+//
+// The layer has what commands and services share as clients of any cluster. It may import schema, security,
+// config, protocol and internal.
 package client

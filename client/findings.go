@@ -101,8 +101,6 @@ func (c *Client) findings(ctx context.Context, withFacts bool) (all []findings.F
 			err = joinInLine(err, fmt.Errorf("broker %d: it does not report findings about topics", r.broker))
 		} else if r.responded && len(r.status.Gaps) > 0 {
 			err = joinInLine(err, fmt.Errorf("broker %d: %s", r.broker, strings.Join(r.status.Gaps, ", ")))
-		} else if r.responded && withFacts && !r.status.HasFacts {
-			err = joinInLine(err, fmt.Errorf("broker %d: it runs an older version, which reports no facts", r.broker))
 		}
 	}
 	return findings.Merge(all), err

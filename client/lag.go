@@ -3,7 +3,6 @@ package client
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"maps"
 	"slices"
 	"sort"
@@ -14,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"weir/internal/report/findings"
+	"weir/internal/text/quantity"
 )
 
 // GroupPartition has the progress of a group in one partition. A number is -1 if it is not known.
@@ -90,10 +90,10 @@ func (l *GroupLag) Problem(group string, report findings.Report) string {
 		all = append(all, "offsets unknown")
 	}
 	if l.Unknown > 0 {
-		all = append(all, plural(l.Unknown, "end offset")+" unknown")
+		all = append(all, quantity.Of(l.Unknown, "end offset")+" unknown")
 	}
 	if n := l.beyond + l.before; n > 0 {
-		all = append(all, plural(n, "offset")+" out of range")
+		all = append(all, quantity.Of(n, "offset")+" out of range")
 	}
 	return strings.Join(append(all, report.Problems(group, l.Topics())...), ", ")
 }
@@ -109,14 +109,14 @@ func (l *GroupLag) OfTopic(topic string) GroupLag {
 func (l *GroupLag) Doubt() string {
 	var reasons []string
 	if l.Unknown > 0 {
-		reasons = append(reasons, "the end offset of "+plural(l.Unknown, "partition")+" is unknown")
+		reasons = append(reasons, "the end offset of "+quantity.Of(l.Unknown, "partition")+" is unknown")
 	}
 	if l.Uncommitted > 0 {
-		reasons = append(reasons, "no offset is committed for "+plural(l.Uncommitted, "partition")+" with "+
-			plural(l.UncommittedRecords, "record"))
+		reasons = append(reasons, "no offset is committed for "+quantity.Of(l.Uncommitted, "partition")+" with "+
+			quantity.Of(l.UncommittedRecords, "record"))
 	}
 	if l.beyond > 0 {
-		reasons = append(reasons, "the committed offset of "+plural(l.beyond, "partition")+" is beyond the end offset")
+		reasons = append(reasons, "the committed offset of "+quantity.Of(l.beyond, "partition")+" is beyond the end offset")
 	}
 	if len(l.Hidden) > 0 {
 		reasons = append(reasons, "the user lacks Describe on topic "+strings.Join(l.Hidden, ", "))
@@ -125,13 +125,6 @@ func (l *GroupLag) Doubt() string {
 		reasons = append(reasons, "the members are unknown: "+l.MembersErr.Error())
 	}
 	return strings.Join(reasons, "; ")
-}
-
-func plural[T int | int64](n T, what string) string {
-	if n != 1 {
-		what += "s"
-	}
-	return fmt.Sprint(n, " ", what)
 }
 
 // Topics returns the names of the topics, without repetitions.

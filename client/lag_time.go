@@ -11,6 +11,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"weir/internal/text/quantity"
 )
 
 const (
@@ -115,7 +117,7 @@ func (r *Reader) firstTimestamp(ctx context.Context, partition int32, from, end 
 func Age(timestamp time.Time) string {
 	age := max(time.Since(timestamp), 0).Round(time.Second)
 	if days := age / (24 * time.Hour); days >= 2 {
-		return plural(int64(days), "day")
+		return quantity.Of(int64(days), "day")
 	}
 	return age.String()
 }

@@ -2,6 +2,8 @@ package client
 
 import (
 	"github.com/twmb/franz-go/pkg/kadm"
+
+	"weir/internal/text/quantity"
 )
 
 // Problem describes the partitions that lack a leader or replicas in sync, for the tables and the
@@ -9,9 +11,9 @@ import (
 func Problem(partitions kadm.PartitionDetails) string {
 	switch offline, underReplicated := countUnhealthy(partitions); {
 	case offline > 0:
-		return plural(offline, "partition") + " without a leader"
+		return quantity.Of(offline, "partition") + " without a leader"
 	case underReplicated > 0:
-		return plural(underReplicated, "partition") + " with too few replicas in sync"
+		return quantity.Of(underReplicated, "partition") + " with too few replicas in sync"
 	}
 	return ""
 }
@@ -20,9 +22,9 @@ func Problem(partitions kadm.PartitionDetails) string {
 func Unhealthy(partitions kadm.PartitionDetails) string {
 	switch offline, underReplicated := countUnhealthy(partitions); {
 	case offline > 0:
-		return plural(offline, "offline partition")
+		return quantity.Of(offline, "offline partition")
 	case underReplicated > 0:
-		return plural(underReplicated, "under-replicated partition")
+		return quantity.Of(underReplicated, "under-replicated partition")
 	}
 	return ""
 }

@@ -5,8 +5,9 @@ import (
 	"errors"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
+
+	"weir/internal/testkit/synctest"
 )
 
 func TestFirstResultPassesFrozenBrokers(t *testing.T) {

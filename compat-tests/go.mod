@@ -112,5 +112,5 @@ require (
 	weir v0.0.0
 )
 
-// For weir/testing/testseed and workload only. The tests reach the broker through its binary.
+// For the helpers in weir/internal only. The tests reach the broker through its binary.
 replace weir => ../

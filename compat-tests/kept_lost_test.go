@@ -99,9 +99,9 @@ func (m *maker) register(b *Broker, n int) int {
 	return response.ID
 }
 
-// With an earlier commit, the sole voter has returned empty and bootstrapped a second cluster. Broker 2 has set the first
-// cluster's data aside in both its log directories. Only the origins tell the clusters apart, and only they store that
-// the policy is continue. The archive has:
+// With cb38d5a, the sole voter has returned empty and bootstrapped a second cluster. Broker 2 has set the first cluster's
+// data aside in both its log directories, which later commits do not. Only the origins tell the clusters apart, and only
+// they store that the policy is continue. The archive has:
 //
 //	1, 2         the nodes of the second cluster
 //	first        the voter's volume from the first cluster
@@ -109,7 +109,7 @@ func (m *maker) register(b *Broker, n int) int {
 //
 // A cluster's data returns with its voter's volume, and a separate broker can serve it without that volume.
 func TestKeptSetAside(t *testing.T) {
-	forKeptStateSince(t, "cb38d5a", makeKeptSetAside, func(t *testing.T, commit string) {
+	forKeptState(t, []string{"cb38d5a"}, makeKeptSetAside, func(t *testing.T, commit string) {
 		open := func(t *testing.T) (m *maker, c Cluster, dir string, aside []string) {
 			dir = t.TempDir()
 			c = newSetAsideCluster(t, dir)

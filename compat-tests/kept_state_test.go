@@ -30,10 +30,15 @@ func releasedSince(first string) []string {
 //
 //	WEIR_BIN=path/to/that/weir go test . -run TestKeptPacks -keep COMMIT
 func forKeptStateSince(t *testing.T, first string, write, check func(t *testing.T, commit string)) {
+	forKeptState(t, releasedSince(first), write, check)
+}
+
+// forKeptState is forKeptStateSince for a state that only some commits can reach.
+func forKeptState(t *testing.T, commits []string, write, check func(t *testing.T, commit string)) {
 	if os.Getenv(envExternal) != "" || os.Getenv(envKafka) != "" || os.Getenv(envProxy) != "" {
 		t.Skip("the data belongs to Weir only")
 	}
-	for _, commit := range releasedSince(first) {
+	for _, commit := range commits {
 		if *writeKept == commit {
 			t.Run(commit+"/write", func(t *testing.T) { write(t, commit) })
 		}

@@ -11,7 +11,7 @@ import (
 const readmeAddress = "git.example.com/you/weir"
 
 // ReleasedCommits are the commits whose data and clusters later versions must continue, oldest first.
-var ReleasedCommits = []string{"0961f29", "332d49b", "42c609d", "a1cfec2", "f1b4504", "0ec3bf5", "cb38d5a"}
+var ReleasedCommits = []string{"0961f29", "332d49b", "42c609d", "a1cfec2", "f1b4504", "0ec3bf5", "cb38d5a", "994f6ac"}
 
 // ExtractCommit writes the files of a commit into dir: those that match git's pathspecs, or else all.
 func ExtractCommit(t testing.TB, commit, dir string, pathspecs ...string) {

@@ -114,7 +114,7 @@ func TestCheckTogether(t *testing.T) {
 			Group: map[string]string{"consumer.heartbeat.interval.ms": "45000"}}).CheckGroupSet(),
 			"consumer.session.timeout.ms must be greater than consumer.heartbeat.interval.ms"},
 		{"one topic setting", CheckTopic("retention.ms", "-2"), "Invalid value -2 for configuration retention.ms: Value must be at least -1"},
-		{"one broker setting", CheckBroker("node.id", "2", false), "Cannot update these configs dynamically: [node.id]"},
+		{"one broker setting", (&Layers{Broker: map[string]string{"node.id": "2"}}).CheckBrokerSet(false), "Cannot update these configs dynamically: [node.id]"},
 		{"cleaner threads", (&Layers{Cluster: map[string]string{"log.cleaner.threads": "0"}}).CheckBrokerSteps(&Layers{}), "Log cleaner threads should be at least 1"},
 		{"other listeners", (&Layers{Broker: map[string]string{"listeners": "PLAINTEXT://:1"}}).CheckBrokerSteps(&Layers{}),
 			"Advertised listeners cannot be altered when using a Raft-based metadata quorum."},
@@ -126,8 +126,9 @@ func TestCheckTogether(t *testing.T) {
 		{"cordoned", (&Layers{Broker: map[string]string{"cordoned.log.dirs": "a,*"}}).CheckBrokerSet(false),
 			"requirement failed: When cordoned.log.dirs is set to *, it must not contain other values"},
 		{"all cordoned", (&Layers{Broker: map[string]string{"cordoned.log.dirs": "*"}}).CheckBrokerSet(false), ""},
-		{"no connections", CheckBroker("max.connections", "0", true), "Invalid max.connections 0"},
-		{"no new connections", CheckBroker("listener.name.plaintext.max.connection.creation.rate", "0", false), "Invalid max.connection.creation.rate 0"},
+		{"no connections", (&Layers{Cluster: map[string]string{"max.connections": "0"}}).CheckBrokerSet(true), "Invalid max.connections 0"},
+		{"no new connections", (&Layers{Broker: map[string]string{"listener.name.plaintext.max.connection.creation.rate": "0"}}).CheckBrokerSet(false),
+			"Invalid max.connection.creation.rate 0"},
 		{"fine", (&Layers{Broker: map[string]string{"log.retention.ms": "-5"}}).CheckBrokerSet(false), ""},
 	}
 	for _, test := range tests {
@@ -199,12 +200,12 @@ func TestGroupAndClientMetricsListsCannotBeEdited(t *testing.T) {
 	}
 }
 
-func TestISODuration(t *testing.T) {
+func TestResetDuration(t *testing.T) {
 	for text, want := range map[string]time.Duration{
 		"PT1H": time.Hour, "p1dt2h3m4.5s": 26*time.Hour + 3*time.Minute + 4500*time.Millisecond, "P2D": 48 * time.Hour, "P99999999D": MaxDuration,
 		"P": -1, "PT": -1, "1H": -1, "PT1D": -1, "PT1M1H": -1, "PT-1H": -1,
 	} {
-		if got, ok := ParseISODuration(text); ok != (want >= 0) || ok && got != want {
+		if got, ok := ResetDuration(text); ok != (want >= 0) || ok && got != want {
 			t.Errorf("%s: %v, %t; want %v", text, got, ok, want)
 		}
 	}

@@ -15,27 +15,17 @@ var byteUnits = map[string]float64{
 }
 
 // ParseAmount returns the value of a config or a quota as Kafka reads it. It converts durations as
-// WithoutUnit does, and also fractions of days and sizes: 1.5d, 10MB, 64MiB. Other values stay as
-// they are, for the broker to check.
+// WithoutUnit does, and also sizes: 10MB, 64MiB. Other values stay as they are,
+// for the broker to check.
 func ParseAmount(name, value string) string {
 	text := strings.ReplaceAll(value, " ", "")
-	if strings.HasSuffix(text, "M") { // a month or a megabyte, but hardly a minute
-		return value
-	}
-	text = strings.ToLower(text)
-	if m := amountPattern.FindStringSubmatch(text); m != nil {
+	if m := amountPattern.FindStringSubmatch(strings.ToLower(text)); m != nil {
 		n, _ := strconv.ParseFloat(m[1], 64) // matches the pattern
 		if bytes := math.Round(n * byteUnits[m[2]]); byteUnits[m[2]] > 0 && countsBytes(name) && bytes < 1<<63 {
 			return strconv.FormatInt(int64(bytes), 10)
 		}
-		if m[2] == "d" {
-			text = strconv.FormatFloat(math.Round(n*24*60*60), 'f', 0, 64) + "s"
-		}
 	}
-	if converted := WithoutUnit(name, text); converted != text {
-		return converted
-	}
-	return value
+	return WithoutUnit(name, value)
 }
 
 func countsBytes(name string) bool {

@@ -1,15 +1,21 @@
 package config
 
 import (
+	"strings"
 	"testing"
 	"time"
 )
 
 // People type times in many forms. Without a zone, the time is local.
-func TestParseTime(t *testing.T) {
-	local := time.FixedZone("local", 3600)
+func TestParseMoment(t *testing.T) {
+	now := time.Date(2026, 12, 15, 12, 0, 0, 0, time.FixedZone("local", 3600))
 	for text, want := range map[string]string{
 		"2026-12-01":                  "2026-12-01T00:00:00+01:00",
+		"2026-12-01Z":                 "2026-12-01T00:00:00Z",
+		"2026-12-01-05:00":            "2026-12-01T00:00:00-05:00",
+		"2026-12-01 T 08:00 + 02":     "2026-12-01T08:00:00+02:00",
+		"1w":                          "2026-12-08T12:00:00+01:00",
+		"08:00":                       "2026-12-15T08:00:00+01:00",
 		"2026-12-01T08:00":            "2026-12-01T08:00:00+01:00",
 		" 2026-12-01 08:00 ":          "2026-12-01T08:00:00+01:00",
 		"2026-12-01 08:00:05":         "2026-12-01T08:00:05+01:00",
@@ -25,12 +31,17 @@ func TestParseTime(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got, err := ParseTime(text, local); err != nil || !got.Equal(want) {
-			t.Errorf("%q is %v (%v), want %v", text, got, err, want)
+		if got, isFixed, ok := ParseMoment(text, now); !ok || isFixed != strings.Contains(text, "2026") || !got.Equal(want) {
+			t.Errorf("%q is %v (fixed: %t, valid: %t), want %v", text, got, isFixed, ok, want)
 		}
 	}
-	for _, text := range []string{"", "now", "08:00", "2026-13-01", "2026-12-01T25:00", "01.12.2026", "2026-12-01T08:00+99:00", "T", "UTC"} {
-		if got, err := ParseTime(text, local); err == nil {
+	for text, want := range map[string]int64{"1767362400000": 1767362400000, "1970-01-01": 1, "1970-01-01Z": 1} {
+		if got, isFixed, _ := ParseMoment(text, now); !isFixed || got.UnixMilli() != want {
+			t.Errorf("%q is %v (fixed: %t), want %d ms", text, got, isFixed, want)
+		}
+	}
+	for _, text := range []string{"", "now", "1M", "2026-13-01", "2026-12-01T25:00", "01.12.2026", "2026-12-01T08:00+99:00", "T", "UTC"} {
+		if got, _, ok := ParseMoment(text, now); ok {
 			t.Errorf("%q is %v, want an error", text, got)
 		}
 	}

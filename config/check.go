@@ -45,18 +45,6 @@ func (l *Layers) CheckTopicSet() error {
 	return l.checkTiered()
 }
 
-// CheckBroker checks a dynamic change of a single broker setting. clusterDefault means a
-// cluster-wide default (broker resource ""). The error is a *InvalidRequest.
-func CheckBroker(name, value string, clusterDefault bool) error {
-	l := Layers{}
-	if clusterDefault {
-		l.Cluster = map[string]string{name: value}
-	} else {
-		l.Broker = map[string]string{name: value}
-	}
-	return l.CheckBrokerSet(clusterDefault)
-}
-
 // CheckBrokerSet checks all dynamic settings of a broker (l.Broker), or all cluster-wide defaults
 // (l.Cluster) if clusterDefault is true. The error is a *InvalidRequest: Kafka uses INVALID_REQUEST
 // for bad values too (KAFKA-13609).

@@ -4,6 +4,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"weir/internal/text/timestamp"
 )
 
 func checkGzipLevel(name, value string) string {
@@ -159,7 +161,7 @@ func checkCodec(_, value string) string {
 func isResetDuration(value string) bool {
 	text, ok := strings.CutPrefix(value, "by_duration:")
 	if ok {
-		_, ok = ParseISODuration(text)
+		_, ok = ResetDuration(text)
 	}
 	return ok
 }
@@ -174,51 +176,10 @@ func checkShareReset(name, value string) string {
 		"'by_duration:<PnDTnHnMn.nS>'."
 }
 
-// ParseISODuration parses a duration of the form PnDTnHnMn.nS, like Java's Duration.parse. ok is
-// false if the form is wrong.
-func ParseISODuration(s string) (d time.Duration, ok bool) {
-	rest, ok := strings.CutPrefix(strings.ToUpper(s), "P")
-	if !ok {
-		return 0, false
-	}
-	days, clock, hasTime := strings.Cut(rest, "T")
-	n, found := durationParts(days, "D")
-	if !found || hasTime && clock == "" {
-		return 0, false
-	}
-	m, found := durationParts(clock, "HMS")
-	if !found || n+m == 0 {
-		return 0, false
-	}
-	count, _ := strconv.ParseFloat(strings.TrimSuffix(days, "D"), 64)
-	d, err := time.ParseDuration(strings.ToLower(clock))
-	if count*24 >= MaxDuration.Hours() || err != nil && clock != "" {
-		return MaxDuration, true
-	}
-	return min(MaxDuration, time.Duration(count)*24*time.Hour+d), true
-}
-
-// durationParts counts the parts of a duration, such as 2H30M. Each unit can occur once, in the
-// order of units.
-func durationParts(s, units string) (count int, ok bool) {
-	for s != "" {
-		end := strings.IndexAny(s, units)
-		if end < 0 {
-			return 0, false
-		}
-		number := s[:end]
-		if whole, frac, dotted := strings.Cut(number, "."); dotted {
-			if s[end] != 'S' || !allDigits(whole) || frac != "" && !allDigits(frac) {
-				return 0, false
-			}
-		} else if !allDigits(number) {
-			return 0, false
-		}
-		units = units[strings.IndexByte(units, s[end])+1:]
-		s = s[end+1:]
-		count++
-	}
-	return count, true
+// ResetDuration parses what follows by_duration: in an offset reset strategy. It is at most MaxDuration.
+func ResetDuration(text string) (d time.Duration, ok bool) {
+	d, ok = timestamp.ParseJavaDuration(text)
+	return min(d, MaxDuration), ok && d >= 0
 }
 
 // checkClusterID accepts any word. Kafka's tools make ids of 16 bytes in base64, but since Kafka

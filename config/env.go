@@ -66,8 +66,11 @@ func FromEnv(environ []string, readFile func(path string) ([]byte, error)) (Sour
 			if err != nil {
 				return Source{}, fmt.Errorf("%s: %w", name, err)
 			}
-			key = base
-			value = strings.TrimRight(textfile.Secret(contents), "\r\n")
+			secret, err := textfile.Secret(contents)
+			if err != nil {
+				return Source{}, fmt.Errorf("%s: %s: %w", name, value, err)
+			}
+			key, value = base, strings.TrimRight(secret, "\r\n")
 		} else if strings.HasPrefix(name, "KAFKA_") {
 			value = unescaped(value)
 		}

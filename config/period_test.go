@@ -10,6 +10,8 @@ func TestWithoutUnit(t *testing.T) {
 		{"log.retention.hours", "90m", "90m"},
 		{"log.retention.minutes", "2h", "120"},
 		{"quota.window.size.seconds", "1m", "60"},
+		{"retention.ms", "1w", "604800000"},
+		{"retention.ms", "1M", "1M"},
 		{"retention.ms", "-1", "-1"},
 		{"retention.ms", "5000", "5000"},
 		{"retention.ms", "soon", "soon"},

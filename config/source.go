@@ -41,10 +41,10 @@ type entry struct {
 	written    string // the key that the user wrote, if it is another name of key
 }
 
-// FromProperties parses a Java properties file in any encoding that textfile.Decode supports. It
-// does not expand placeholders such as ${HOME}. Error messages use name for the file.
+// FromProperties parses a Java properties file in any encoding that textfile.Properties supports.
+// It does not expand placeholders such as ${HOME}. Error messages use name for the file.
 func FromProperties(name string, contents []byte) (Source, error) {
-	decoded, err := textfile.Decode(contents)
+	decoded, err := textfile.Properties(contents)
 	if err != nil {
 		return Source{}, fmt.Errorf("%s: %w", name, err)
 	}

@@ -17,7 +17,7 @@ func TestFileEncodings(t *testing.T) {
 		return b.String()
 	}
 	for name, text := range map[string]string{
-		"UTF-8": want, "UTF-8 with a mark": "\ufeff" + want, "UTF-16": "\xff\xfe" + utf16(want), "UTF-16 without a mark": utf16(want),
+		"UTF-8": want, "UTF-8 with a mark": "\ufeff" + want, "UTF-16": "\xff\xfe" + utf16(want),
 		"ISO 8859-1": strings.ReplaceAll(want, "ü", "\xfc"), "escaped": strings.ReplaceAll(want, "ü", `\u00fc`),
 	} {
 		source, err := FromProperties("f", []byte(text))

@@ -4,6 +4,8 @@ import (
 	"regexp"
 	"strings"
 	"time"
+
+	"weir/internal/text/timestamp"
 )
 
 // BranchTopics is the setting of brokers with the topics that they take from another cluster.
@@ -16,7 +18,7 @@ var branchTable = []Setting{
 		Doc: "Bootstrap servers of a source cluster. The broker starts with its topics, records and " +
 			"committed offsets, and never changes it. See weir branch."},
 	{Name: "branch.at", Type: String, Null: true, Honoured: true, Weir: true, Rule: &moment,
-		Doc: "Omit records from this time on, such as 2026-12-01T08:00 (local time by default), or " +
+		Doc: "Omit records from this time on, as for --since: 2026-12-01T08:00 (local time by default), or " +
 			"7d for seven days before the branch's first start. Default: that start."},
 	{Name: "branch.cache.bytes", Type: Long, Default: "10737418240", Honoured: true, Weir: true,
 		Rule: &atLeast0,
@@ -67,11 +69,23 @@ var (
 	}
 )
 
-func checkMoment(name, value string) string {
-	if _, err := ParsePeriod(value); err == nil {
-		return ""
+// ParseMoment parses the value of branch.at: what timestamp.ParseTyped accepts, and a date with spaces
+// anywhere or directly before its UTC offset. isFixed is false if the result depends on now.
+func ParseMoment(value string, now time.Time) (at time.Time, isFixed, ok bool) {
+	compact := strings.Join(strings.Fields(value), "")
+	hasDate, isNumber := timestamp.HasDate(compact), strings.Trim(compact, "0123456789") == ""
+	if at, ok = timestamp.ParseTyped(value, now); !ok && hasDate {
+		date, clock := compact[:timestamp.DateLength], strings.TrimLeft(compact[timestamp.DateLength:], "Tt")
+		at, ok = timestamp.ParseTyped(strings.TrimSpace(date+" "+clock), now)
 	}
-	if _, err := ParseTime(value, time.UTC); err != nil {
+	if first := time.UnixMilli(1); ok && at.Before(first) { // a branch stores 0 for "now"
+		at = first
+	}
+	return at, ok && (hasDate || isNumber), ok
+}
+
+func checkMoment(name, value string) string {
+	if _, _, ok := ParseMoment(value, time.Time{}); !ok {
 		return "Invalid value " + value + " for configuration " + name + ": Expected a time"
 	}
 	return ""

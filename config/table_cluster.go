@@ -127,6 +127,9 @@ var clusterTable = []Setting{
 	{Name: "kafka.data.copy", Type: Boolean, Default: "true", Honoured: true, Weir: true,
 		Doc: "After a start on Kafka's data, copy its records into Weir's logs in the background, if " +
 			"there is free space. With false, they are read in place."},
+	{Name: "kafka.data.drop.acls", Type: Boolean, Default: "false", Honoured: true, Weir: true,
+		Doc: "Confirms a first start on a ZooKeeper broker's data with allow.everyone.if.no.acl.found=true. " +
+			"Its ACLs are not taken over, so every client can then access every topic."},
 	{Name: "kafka.data.lost", Type: List, Honoured: true, Weir: true, Rule: &nodeIDs,
 		Doc: "For the first start of a cluster on Kafka's data: the ids of the nodes whose data is " +
 			"lost. The others start without them."},

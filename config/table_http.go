@@ -131,9 +131,6 @@ func httpAddress(item string) (address string, isSecured, ok bool) {
 	return item, isSecured, ok
 }
 
-// HTTPListeners returns the addresses without TLS, host:port, of http.listeners.
-func (s *Static) HTTPListeners() []string { return s.HTTPAddresses("http.listeners") }
-
 // HTTPAddresses returns the addresses without TLS, host:port, of a config such as http.listeners.
 func (s *Static) HTTPAddresses(setting string) []string { return s.httpAddresses(setting, false) }
 

@@ -9,9 +9,6 @@ import (
 	"weir/security/acl"
 )
 
-// clusterName is the only name of a resource of type CLUSTER.
-const clusterName = "kafka-cluster"
-
 // createACLs decides CreateAcls. If an entry already exists, the request succeeds and changes
 // nothing.
 func createACLs(in Input, q *kmsg.CreateACLsRequest) (kmsg.Response, []Record) {
@@ -19,13 +16,9 @@ func createACLs(in Input, q *kmsg.CreateACLsRequest) (kmsg.Response, []Record) {
 	var records []Record
 	created := map[acl.Binding]bool{}
 	ids := map[protocol.UUID]bool{}
-	gate := newSecurityGate(in.Image)
 	for i := range q.Creations {
 		b := bindingOf(&q.Creations[i])
-		o := gate.problem
-		if !o.failed() {
-			o = checkACL(&b)
-		}
+		o := checkACL(&b)
 		if _, exists := in.Image.security.aclIDs.get(b); !o.failed() && !exists && !created[b] {
 			created[b] = true
 			records = append(records, &ACLRecord{newACLID(in, ids), b})
@@ -42,7 +35,7 @@ func createACLs(in Input, q *kmsg.CreateACLsRequest) (kmsg.Response, []Record) {
 		}
 		return r, nil
 	}
-	return r, gate.withFeature(records)
+	return r, in.Image.withSecurityFeature(records)
 }
 
 func newACLID(in Input, taken map[protocol.UUID]bool) protocol.UUID {
@@ -72,8 +65,8 @@ func bindingOf(c *kmsg.CreateACLsRequestCreation) acl.Binding {
 func checkACL(b *acl.Binding) outcome {
 	why := b.Check()
 	switch {
-	case b.Resource == acl.Cluster && b.Name != clusterName:
-		why = "The only valid name for the CLUSTER resource is " + clusterName
+	case b.Resource == acl.Cluster && b.Name != acl.ClusterName:
+		why = "The only valid name for the CLUSTER resource is " + acl.ClusterName
 	case b.Name == "":
 		why = "Invalid empty resource name"
 	}

@@ -43,13 +43,12 @@ func alterSCRAM(in Input, q *kmsg.AlterUserSCRAMCredentialsRequest) (kmsg.Respon
 	r := q.ResponseKind().(*kmsg.AlterUserSCRAMCredentialsResponse)
 	changes := map[string]*scramChange{}
 	var order []string
-	gate := newSecurityGate(in.Image)
 	note := func(user string, decide func() scramChange) {
 		old := changes[user]
 		switch {
 		case old == nil:
 			user = clone(user)
-			c := scramChange{outcome: gate.problem}
+			var c scramChange
 			if in.Image.Feature(MetadataVersion) < scramLevel {
 				c.outcome = outcome{
 					protocol.UnsupportedVersion,
@@ -97,7 +96,7 @@ func alterSCRAM(in Input, q *kmsg.AlterUserSCRAMCredentialsRequest) (kmsg.Respon
 		}
 		return r, nil
 	}
-	return r, gate.withFeature(records)
+	return r, in.Image.withSecurityFeature(records)
 }
 
 func checkSCRAM(user string, mechanism int8) outcome {

@@ -36,17 +36,6 @@ func tokensOf(s *config.Static) *tokens {
 	}
 }
 
-// checkEnabled says why there can be no tokens.
-func (t *tokens) checkEnabled(gate *securityGate) protocol.Code {
-	switch {
-	case t.secretKey == "":
-		return protocol.DelegationTokenAuthDisabled
-	case gate.problem.failed():
-		return gate.problem.code
-	}
-	return protocol.None
-}
-
 // addCapped adds a duration to a time, and stays at the last time there is.
 func addCapped(nowMs, durationMs int64) int64 {
 	if nowMs > math.MaxInt64-durationMs {
@@ -68,9 +57,8 @@ func (t *tokens) createToken(
 	r.PrincipalType, r.PrincipalName = userType, owner
 	r.TokenRequesterPrincipalType = userType
 	r.TokenRequesterPrincipalName = in.user
-	gate := newSecurityGate(in.Image)
-	if code := t.checkEnabled(&gate); code != protocol.None {
-		r.ErrorCode = int16(code)
+	if t.secretKey == "" {
+		r.ErrorCode = int16(protocol.DelegationTokenAuthDisabled)
 		return r, nil
 	}
 	if q.OwnerPrincipalType != nil && *q.OwnerPrincipalType != "" &&
@@ -104,14 +92,13 @@ func (t *tokens) createToken(
 	r.MaxTimestamp = token.MaxMs
 	r.TokenID = token.ID
 	r.HMAC = TokenHMAC(t.secretKey, token.ID)
-	return r, gate.withFeature([]Record{&TokenRecord{token}})
+	return r, in.Image.withSecurityFeature([]Record{&TokenRecord{token}})
 }
 
 // findToken returns the token with a secret.
 func (t *tokens) findToken(in Input, secret []byte) (*DelegationToken, protocol.Code) {
-	gate := newSecurityGate(in.Image)
-	if code := t.checkEnabled(&gate); code != protocol.None {
-		return nil, code
+	if t.secretKey == "" {
+		return nil, protocol.DelegationTokenAuthDisabled
 	}
 	for token := range in.Image.DelegationTokens() {
 		if hmac.Equal(secret, TokenHMAC(t.secretKey, token.ID)) {

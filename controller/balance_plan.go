@@ -25,7 +25,7 @@ func (c *Controller) brokerStates(m *Image, nowMs int64) []balance.Broker {
 			state = balance.Closed
 		}
 		all = append(all, balance.Broker{ID: b.ID, Rack: b.Rack, State: state,
-			Unmeasured: state == balance.Open && !c.usageOf(b.ID).measures(b)})
+			Unmeasured: state == balance.Open && !c.usageOf(b.ID).isMeasured()})
 	}
 	for _, id := range m.Leaving() {
 		if m.Broker(id) == nil {
@@ -86,11 +86,8 @@ func (c *Controller) usageOf(id int32) *DiskUsage {
 	return nil
 }
 
-// measures reports whether u, which may be nil, has the space of a directory of b. The totals of several
-// directories say nothing about the one that gets a replica.
-func (u *DiskUsage) measures(b *Broker) bool {
-	return u != nil && u.Capacity > 0 && (len(u.Dirs) > 0 || len(b.LogDirs) <= 1)
-}
+// isMeasured reports whether u, which may be nil, has the space of a directory.
+func (u *DiskUsage) isMeasured() bool { return u != nil && u.Capacity > 0 }
 
 // reported is a broker's DiskUsage with the ids of its Dirs.
 type reported struct {

@@ -6,8 +6,6 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
-
-	"weir/protocol"
 )
 
 // withLostBroker has three partitions of 10 GiB that only broker 3 can repair. It reports usage.
@@ -44,15 +42,11 @@ func TestRepairStopsAtTheDiskLimit(t *testing.T) {
 	b.wantRepairs(2, WaitingRepairs{Paused: 1})
 }
 
-// The space is unknown, or an earlier version reports the totals of two directories.
 func TestRepairNeedsTheSpaceOfDirectories(t *testing.T) {
-	for capacity, dirs := range map[int64][]protocol.UUID{0: {{9, 1}}, 1 << 40: {{9, 1}, {9, 2}}} {
-		b := withLostBroker(t, &DiskUsage{Capacity: capacity})
-		b.commit([]Record{&BrokerRegistrationChangeRecord{BrokerID: 3, BrokerEpoch: b.m.Broker(3).Epoch, LogDirs: dirs}})
-		b.run(20 * time.Minute)
-		if b.wantRepairs(0, WaitingRepairs{DiskSpace: 3}); !b.status().Brokers[2].Unmeasured {
-			t.Errorf("the status does not say why: %+v", b.status())
-		}
+	b := withLostBroker(t, &DiskUsage{})
+	b.run(20 * time.Minute)
+	if b.wantRepairs(0, WaitingRepairs{DiskSpace: 3}); !b.status().Brokers[2].Unmeasured {
+		t.Errorf("the status does not say why: %+v", b.status())
 	}
 }
 

@@ -159,9 +159,6 @@ func checkLeaving(m *Image, q *kmsg.AlterPartitionAssignmentsRequest, command *b
 	if len(command.Remove) == 0 {
 		return outcome{}
 	}
-	if why := olderBroker(m); why != "" {
-		return outcome{protocol.UnsupportedVersion, "Cannot remove a broker: " + why + ". Upgrade it first."}
-	}
 	replicas := m.replicasByBroker()
 	for _, id := range command.Remove {
 		if m.Broker(id) == nil && replicas[id] == 0 {

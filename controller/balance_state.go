@@ -12,11 +12,6 @@ import (
 	"weir/protocol"
 )
 
-// BalanceVersion is the feature of brokers that report their disk usage and limit the rate of Weir's
-// own moves. The controller moves replicas only while all brokers in service support it. It is never
-// finalized, because earlier versions can read all that balancing stores.
-const BalanceVersion = "weir.balance.version"
-
 // BalanceConfig is the type of the resources that hold the intent of balancing, so that a new
 // controller continues. As with VoteConfig, no request can read or change them. The resource
 // without a name is the cluster; the others are named by topic id.

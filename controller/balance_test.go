@@ -13,6 +13,8 @@ import (
 
 	"weir/config"
 	"weir/internal/report/balance"
+	"weir/internal/report/reach"
+	"weir/internal/report/tagged"
 	"weir/protocol"
 )
 
@@ -59,6 +61,20 @@ func (b *balancing) start(id int32) {
 
 func (b *balancing) create(topics ...kmsg.CreateTopicsRequestTopic) {
 	b.handle(&kmsg.CreateTopicsRequest{Topics: topics})
+}
+
+// beat sends the heartbeat of a broker that has probed all others.
+func (b *balancing) beat(id int32, change func(*kmsg.BrokerHeartbeatRequest)) *kmsg.BrokerHeartbeatResponse {
+	b.t.Helper()
+	var probed reach.Report
+	for _, other := range b.m.Brokers() {
+		probed.Confirmed = append(probed.Confirmed, other.ID)
+	}
+	return b.world.beat(id, func(q *kmsg.BrokerHeartbeatRequest) {
+		if tagged.SetJSON(&q.UnknownTags, protocol.ReachTag, probed); change != nil {
+			change(q)
+		}
+	})
 }
 
 // run lets time pass, in steps that keep the sessions alive.
@@ -433,19 +449,6 @@ func TestInternalTopicsShrinkAndGrowAgain(t *testing.T) {
 	b.start(5)
 	b.command(balance.Command{Remove: []int32{2}})
 	want(3, "2")
-}
-
-func TestOlderBrokerStopsBalancing(t *testing.T) {
-	b := newBalancing(t, "auto", 1)
-	b.create(topic("t", 4, 1))
-	q := registration(2, 1)
-	q.Features = slices.DeleteFunc(q.Features, func(f kmsg.BrokerRegistrationRequestFeature) bool { return f.Name == BalanceVersion })
-	b.handle(q)
-	b.run(10 * time.Minute)
-	b.wantWaiting("broker 2 runs a version that does not support balancing")
-	if code := b.tryCommand(balance.Command{Remove: []int32{1}}); code != protocol.UnsupportedVersion {
-		t.Errorf("removal: %v", code)
-	}
 }
 
 func TestBalanceSettingsApplyAtOnce(t *testing.T) {

@@ -97,24 +97,11 @@ func (c *Controller) isUnsettled(in Input) bool {
 // whyUnplannable returns why no move at all may start now, or "". It names no topic, because all
 // tenants of a proxy can read it.
 func (c *Controller) whyUnplannable(m *Image) string {
-	if why := olderBroker(m); why != "" {
-		return why
-	}
 	for _, b := range m.brokers {
 		// A broker with a hung or full disk may be unable to report.
 		if m.Active(b.ID) && c.sessions[b.ID].usage == nil && !c.sick[b.ID].hasBadDisk() &&
 			!c.balancer.members[b.ID].isLooping() {
 			return fmt.Sprintf("broker %d has not reported its disk usage yet", b.ID)
-		}
-	}
-	return ""
-}
-
-// olderBroker names a broker in service that does not support BalanceVersion, or returns "".
-func olderBroker(m *Image) string {
-	for _, b := range m.brokers {
-		if _, ok := b.feature(BalanceVersion); !ok && !b.Fenced {
-			return fmt.Sprintf("broker %d runs a version that does not support balancing", b.ID)
 		}
 	}
 	return ""

@@ -14,7 +14,7 @@ func registration(id int32, incarnation byte) *kmsg.BrokerRegistrationRequest {
 	q := kmsg.NewPtrBrokerRegistrationRequest()
 	q.BrokerID, q.ClusterID, q.IncarnationID = id, uuidA.String(), [16]byte{incarnation, 1}
 	q.Listeners = []kmsg.BrokerRegistrationRequestListener{{Name: "P", Host: "h", Port: uint16(9000 + id)}}
-	for _, f := range SupportedFeatures {
+	for _, f := range BrokerFeatures() {
 		q.Features = append(q.Features, kmsg.BrokerRegistrationRequestFeature{Name: f.Name, MinSupportedVersion: f.Min, MaxSupportedVersion: f.Max})
 	}
 	q.LogDirs = [][16]byte{{byte(id), 1}}
@@ -226,7 +226,7 @@ func TestUncleanElection(t *testing.T) {
 	for id := range int32(3) {
 		w.beat(id, func(q *kmsg.BrokerHeartbeatRequest) { q.WantFence = true })
 	}
-	w.beat(0, nil)
+	w.enter(0, 1)
 	if p := w.m.Topic("t").Partitions[0]; p.Leader != 0 || !p.Recovering || !slices.Equal(p.ISR, []int32{0}) {
 		t.Fatalf("partition after an unclean election: %+v, want leader 0, recovering", p)
 	}
@@ -526,6 +526,27 @@ func TestReassignmentWithoutAllReplicas(t *testing.T) {
 		p = w.m.Topic("t").Partitions[0]
 		if ended := len(p.Adding)+len(p.Removing) == 0; ended != (c.want != nil) || ended && !slices.Equal(p.Replicas, c.want) {
 			t.Errorf("%+v: replicas %v, adding %v, removing %v", c, p.Replicas, p.Adding, p.Removing)
+		}
+	}
+}
+
+func TestTooOldBrokerIsRejected(t *testing.T) {
+	w := newWorld(t, 3, true)
+	q := registration(7, 1)
+	q.Features = slices.DeleteFunc(q.Features, func(f kmsg.BrokerRegistrationRequestFeature) bool { return f.Name == RecoveryVersion })
+	if r := w.handle(q).(*kmsg.BrokerRegistrationResponse); r.ErrorCode != int16(protocol.UnsupportedVersion) {
+		t.Errorf("the registration returns %v", protocol.Code(r.ErrorCode))
+	}
+	w.mustRegister(7, 1)
+}
+
+// Nodes of release 994f6ac withhold functions from a cluster in which a broker lacks one of these.
+func TestBrokersAnnounceWhatTheLastReleaseChecks(t *testing.T) {
+	b := Broker{Features: BrokerFeatures()}
+	for _, name := range []string{"security.version", "follow.version", "balance.version", "healing.version", "findings.version",
+		"relay.version", "recovery.version", "log.reports", "leaderless.reports", "reach.reports"} {
+		if f, _ := b.feature("weir." + name); f.Max < 1 {
+			t.Errorf("weir.%s is missing", name)
 		}
 	}
 }

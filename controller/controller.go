@@ -147,6 +147,9 @@ func (c *Controller) decide(in Input) (resp kmsg.Response, records []Record) {
 	case *kmsg.AlterConfigsRequest:
 		return c.alterConfigs(in, q)
 	case *kmsg.IncrementalAlterConfigsRequest:
+		if records := caughtUpRecords(q); records != nil && !in.ofClient {
+			return q.ResponseKind(), records
+		}
 		return c.incrementalAlterConfigs(in, q)
 	case *kmsg.ElectLeadersRequest:
 		return c.electLeaders(in, q)

@@ -14,7 +14,7 @@ import (
 type DiskUsage struct {
 	// The size of the disks that take replicas, and the bytes in use. Both are 0 if unknown.
 	Capacity, Used int64
-	// Dirs are the log directories, named by their ids. Earlier versions report and read only the totals.
+	// Dirs are the log directories, named by their ids.
 	Dirs []balance.Dir `json:",omitempty"`
 	// Sizes has the bytes of the replicas that are not empty, by topic id and partition.
 	Sizes map[string]map[int32]int64 `json:",omitempty"`

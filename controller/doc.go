@@ -18,4 +18,7 @@
 //
 // An unclean election that an operator requests can elect an empty log on a replaced disk. One that
 // unclean.leader.election.enable starts never does.
+//
+// The layer has the metadata and its consensus, which the broker runs and the offline tools read. It may
+// import security, config, wal, protocol and internal.
 package controller

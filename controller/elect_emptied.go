@@ -20,7 +20,6 @@ import (
 //  4. The metadata records the loss before the election (losses.go).
 
 // MissingLog returns the report of a broker that can read all its directories, and has no records of a displaced replica.
-// Controllers of earlier versions ignore it, because they compare only live replicas.
 func MissingLog(id PartitionID, leaderEpoch int32) LogLength {
 	return LogLength{PartitionID: id, LeaderEpoch: leaderEpoch, LastEpoch: -1, End: -1}
 }
@@ -109,7 +108,7 @@ func (c *Controller) electEmptied(in Input, reported []LogLength) (records []Rec
 			continue
 		}
 		seen[id] = true
-		if isLost := c.hasLostData(m, id, p); !isLost || len(m.brokersWithoutLossLevel()) > 0 || len(dirs.awaited(id.Topic, p)) > 0 {
+		if isLost := c.hasLostData(m, id, p); !isLost || len(dirs.awaited(id.Topic, p)) > 0 {
 			// electLongest trusts the log of the last leader, even an empty one in a new directory.
 			isUnsafe := isLost && len(dirs.record(p.lastServing()).MissingDirs()) > 0 && e.newChange(id).election != electUnclean
 			if !l.isMissing() && !isUnsafe {
@@ -143,7 +142,7 @@ func (c *Controller) electEmptied(in Input, reported []LogLength) (records []Rec
 // already have created an empty replica, to follow a successor that was down too.
 func (c *Controller) hasLostData(m *Image, id PartitionID, p *Partition) bool {
 	live := m.liveReplicas(p)
-	if !m.allActive(p.Replicas) || len(live) == len(p.Replicas) || p.isRecovered() && len(live) > 0 {
+	if !m.allActive(p.Replicas) || len(live) == len(p.Replicas) || p.awaitsNoDisk() && len(live) > 0 {
 		return false
 	}
 	return !slices.Contains(live, p.lastServing()) || c.sessions[p.lastServing()].lengths[id].End <= 0 ||

@@ -143,9 +143,9 @@ func TestLossWaits(t *testing.T) {
 		"a volume, explicit": {"lost.data.policy=continue", func(w *world) { w.recordDirs(false, 1) }, 0},
 		"tiered, default":    {byDefault, tier, -1},
 		"tiered, explicit":   {"lost.data.policy=continue", tier, 0},
-		"older broker": {byDefault, func(w *world) {
+		"a registration from before an upgrade": {byDefault, func(w *world) {
 			w.commit([]Record{&RegisterBrokerRecord{BrokerID: 3, Fenced: true, Features: []FeatureRange{{RecoveryVersion, 0, 1}}}})
-		}, -1},
+		}, 0},
 		"added replica is down": {byDefault, func(w *world) {
 			w.mustRegister(3, 1)
 			w.beat(3, nil)
@@ -163,7 +163,7 @@ func TestLossWaits(t *testing.T) {
 			w.recordDirs(true, 0, 1, 2)
 			w.c.cfg.Static = staticOf(t, test.set)
 			d := w.m.WithPolicy(w.m.DiagnoseOffline(), w.c.cfg.Static)
-			if resumes := d.Continues && len(d.Outdated)+len(d.Down) == 0; resumes != (test.leader >= 0) {
+			if resumes := d.Continues && len(d.Down) == 0; resumes != (test.leader >= 0) {
 				t.Errorf("the diagnosis is %+v", d)
 			}
 			w.failOver()

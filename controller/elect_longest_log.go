@@ -22,11 +22,6 @@ import (
 // replicas are back, and elects the one with the longest log. It does not wait for a follower's
 // replaced disk. Kafka elects the last leader, even if that has lost records.
 
-// LogReports is the feature with which a broker registers if its heartbeats contain a LogReport. It
-// is never finalized, because it needs no new records. If a broker without it has a replica of a
-// partition, the last leader is elected instead of the longest replica, as in Kafka.
-var LogReports = FeatureRange{Name: "weir.log.reports", Min: 0, Max: 1}
-
 // PartitionID identifies a partition.
 type PartitionID struct {
 	Topic     protocol.UUID
@@ -122,18 +117,6 @@ func (p *Partition) CountsAsComplete(broker int32) bool {
 	return slices.Contains(p.ISR, broker) || slices.Contains(p.ELR, broker)
 }
 
-// comparesLogs reports whether p gets its longest replica as the leader if none is complete.
-func (m *brokerTable) comparesLogs(p *Partition) bool {
-	return len(p.Replicas) > 1 && !slices.ContainsFunc(p.Replicas, func(r int32) bool {
-		b := m.Broker(r)
-		if b == nil {
-			return false
-		}
-		_, reports := b.feature(LogReports.Name)
-		return !reports
-	})
-}
-
 // awaitsLongest reports whether p has no complete replica, and all of its replicas are back. It
 // does not wait for a broker that was unregistered, unless that was the last leader: only an
 // unclean election gives up its records.
@@ -141,10 +124,10 @@ func (m *brokerTable) comparesLogs(p *Partition) bool {
 // The same holds for a missing directory if isReplaced is true for its broker and the last leader is
 // known. That replica is created anew only under a leader, so waiting for it would never end.
 func (m *brokerTable) awaitsLongest(p *Partition, isReplaced func(broker int32) bool) bool {
-	if p.Leader != noLeader || len(p.ISR)+len(p.ELR) > 0 || !m.comparesLogs(p) {
+	if p.Leader != noLeader || len(p.ISR)+len(p.ELR) > 0 || len(p.Replicas) <= 1 {
 		return false
 	}
-	maySkipDisks := p.isRecovered() || slices.Contains(m.liveReplicas(p), p.lastServing())
+	maySkipDisks := p.awaitsNoDisk() || slices.Contains(m.liveReplicas(p), p.lastServing())
 	return !slices.ContainsFunc(p.Replicas, func(r int32) bool {
 		if m.Broker(r) == nil {
 			return r == p.lastServing()
@@ -190,7 +173,7 @@ func (e elections) dropIncomplete(b *Broker, ids []PartitionID) (records []Recor
 		change := e.newChange(id)
 		change.unclean = []int32{b.ID}
 		change.isr = exclude(p.ISR, b.ID)
-		change.mayEmptyISR = e.image.comparesLogs(p)
+		change.mayEmptyISR = true
 		if rec := change.buildRecord(); rec != nil {
 			records = append(records, rec)
 		}
@@ -224,6 +207,9 @@ func (c *Controller) electLongest(in Input, reported []LogLength) (records []Rec
 			continue
 		}
 		change.longest = leader
+		if keeper := p.lastServing(); p.isRecovered() && slices.Contains(exclude(live, silent...), keeper) {
+			change.isLongestComplete = c.sessions[keeper].lengths[l.PartitionID].Damaged == 0
+		}
 		if rec := change.buildRecord(); rec != nil {
 			records = append(records, rec)
 			for _, r := range exclude(p.Replicas, exclude(live, silent...)...) {

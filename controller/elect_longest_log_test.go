@@ -8,14 +8,13 @@ import (
 	"weir/protocol"
 )
 
-// restart registers a new incarnation of a broker that sends log reports. It stays fenced.
+// restart registers a new incarnation of a broker. It stays fenced.
 func (w *world) restart(id int32, clean bool) {
 	w.t.Helper()
 	old := w.m.Broker(id)
 	w.fenceBroker(id)
 	q := registration(id, 0)
 	q.IncarnationID = newUUID(w.input(nil).Rand)
-	q.Features = append(q.Features, kmsg.BrokerRegistrationRequestFeature{Name: LogReports.Name, MaxSupportedVersion: 1})
 	q.PreviousBrokerEpoch = -1
 	if clean {
 		q.PreviousBrokerEpoch = old.Epoch
@@ -144,33 +143,31 @@ func TestDivergedReplicaIsNotLongest(t *testing.T) {
 
 // A partition does not wait for a report that cannot come.
 func TestReplicaThatCannotReport(t *testing.T) {
-	lostPower := func(ids ...int32) *world {
+	lostPower := func() *world {
 		w := elrCluster(t)
 		w.stopAll()
-		for _, id := range ids {
+		for id := range int32(3) {
 			w.restart(id, false)
 		}
 		w.beat(1, nil)
 		w.beat(0, nil)
 		return w
 	}
-	lostPower(0, 1).want("t", 0, []int32{0}, nil) // broker 2 has an older version
-
-	w := lostPower(0, 1, 2)
+	w := lostPower()
 	w.handle(&kmsg.UnregisterBrokerRequest{BrokerID: 2})
 	w.reportLength(0, LogLength{End: 1})
 	w.reportLength(1, LogLength{End: 2})
 	w.want("t", 1, []int32{1}, nil)
 
 	// Giving up the records of the last leader takes an unclean election.
-	w = lostPower(0, 1, 2)
+	w = lostPower()
 	w.beat(2, nil)
 	w.handle(&kmsg.UnregisterBrokerRequest{BrokerID: 0})
 	w.reportLength(1, LogLength{End: 1})
 	w.reportLength(2, LogLength{End: 2})
 	w.want("t", -1, nil, nil)
 	w.elect(uncleanElection, 0)
-	w.want("t", 1, []int32{1}, nil)
+	w.want("t", 2, []int32{2}, nil)
 }
 
 func TestMalformedLogReport(t *testing.T) {

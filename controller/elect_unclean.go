@@ -13,28 +13,15 @@ import (
 // to 10 seconds for brokers that are starting or have not reported their logs. Kafka chooses the last
 // leader or the first live replica.
 
-// LeaderlessReports is the feature with which a broker registers if it reports the lengths of all its
-// replicated partitions without a leader, and sends a heartbeat as soon as it takes over a partition.
-// Like LogReports, it is never finalized.
-var LeaderlessReports = FeatureRange{Name: "weir.leaderless.reports", Min: 0, Max: 1}
-
 const (
 	reportTimeoutMs = 10_000  // below the request timeout of kafka-leader-election
 	loadTimeoutMs   = 300_000 // for a broker that keeps reporting further logs
 	startTimeoutMs  = 60_000  // from a registration until the broker no longer counts as starting
 )
 
-// defersUnclean reports whether an unclean election is left to longestLive. With a live replica of an
-// earlier version, it follows Kafka's rule instead.
+// defersUnclean reports whether an unclean election is left to longestLive.
 func (c *partitionChange) defersUnclean() bool {
-	return c.old.isRecovered() && c.image.comparesLogs(c.old) ||
-		len(c.replicas) > 1 && !slices.ContainsFunc(c.replicas, func(r int32) bool {
-			if !c.acceptable(r) {
-				return false
-			}
-			_, reports := c.image.Broker(r).feature(LeaderlessReports.Name)
-			return !reports
-		})
+	return len(c.replicas) > 1 || (c.old.isRecovered() && len(c.old.Replicas) > 1)
 }
 
 // reportWaits has the times since which unclean elections have waited.

@@ -10,21 +10,18 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// boot registers a broker of the current version after a power failure. Its first disk is 1.
+// boot registers a broker after a power failure. Its first disk is 1.
 func (w *world) boot(id int32, disk byte) {
 	w.t.Helper()
 	w.c.BrokerGone(w.input(nil), id, w.m.Broker(id).Epoch, false)
 	q := registration(id, 0)
 	q.IncarnationID, q.LogDirs[0][1] = newUUID(w.r), disk
-	for _, f := range []FeatureRange{LogReports, LeaderlessReports} {
-		q.Features = append(q.Features, kmsg.BrokerRegistrationRequestFeature{Name: f.Name, MaxSupportedVersion: 1})
-	}
 	if r := w.handle(q).(*kmsg.BrokerRegistrationResponse); r.ErrorCode != 0 {
 		w.t.Fatal(r.ErrorCode)
 	}
 }
 
-// currentCluster returns three brokers of the current version. Broker 0 leads t-0.
+// currentCluster returns three brokers. Broker 0 leads t-0.
 func currentCluster(t *testing.T, unclean string) *world {
 	w := newWorld(t, 3, true)
 	for id := range int32(3) {
@@ -118,17 +115,6 @@ func TestUncleanElectionComparesLogs(t *testing.T) {
 			w.want("t", want, []int32{want}, nil)
 		}
 	}
-}
-
-func TestUncleanElectionWithEarlierVersion(t *testing.T) {
-	w := currentCluster(t, "true")
-	w.restart(2, true)
-	w.beat(2, nil)
-	if code := w.alterISR(0, 0); code != protocol.None {
-		t.Fatal(code)
-	}
-	w.fenceBroker(0)
-	w.want("t", 1, []int32{1}, nil)
 }
 
 // The last leader's log is an old copy, with a tail that it has since truncated.

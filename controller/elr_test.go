@@ -143,7 +143,9 @@ func TestFeatureRaisedWithoutLeader(t *testing.T) {
 	w.mustRegister(0, 9)
 	w.want("t", -1, nil, nil)
 	w.setFeature(ELRVersion, 0) // removing the setting makes no difference either
-	w.beat(0, nil)
+	for id := range int32(3) {
+		w.enter(id, 1)
+	}
 	w.want("t", 0, []int32{0}, nil)
 	if last := w.m.Topic("t").Partitions[0].LastELR; len(last) != 0 {
 		t.Errorf("LastELR is still %v after the election", last)
@@ -153,12 +155,8 @@ func TestFeatureRaisedWithoutLeader(t *testing.T) {
 // The last leader cannot lead again after a reassignment has removed its replica.
 func TestLastLeaderWithoutReplica(t *testing.T) {
 	w := elrCluster(t)
-	for _, replicas := range [][]int32{{0}, {0, 1}} {
+	for want, replicas := range map[int32][]int32{noLeader: {0}, 1: {1}} {
 		topic := &Topic{Partitions: []*Partition{{Replicas: replicas, LastELR: []int32{1}, Leader: noLeader}}}
-		want := noLeader
-		if len(replicas) == 2 {
-			want = 1
-		}
 		if leader, _ := newPartitionChange(w.m, topic, 0).chooseLeader(); leader != want {
 			t.Errorf("replicas %v: the leader is %d, want %d", replicas, leader, want)
 		}

@@ -103,13 +103,34 @@ func MissingFeatures(m *Image, s *config.Static) []Record {
 	return records
 }
 
-// FindingsVersion is the feature of the call with which brokers exchange facts about clients. They make
-// it once AllSupport it. No record needs it, so it is never finalized.
-const FindingsVersion = "weir.findings.version"
+// These features only say what a node can do. Nodes of release 994f6ac look for them in the registrations of their
+// peers, so they stay announced. Only HealingVersion is ever finalized, by the recovery of a quorum.
+const (
+	BalanceVersion  = "weir.balance.version"  // reports its disk usage, and limits the rate of Weir's moves
+	FindingsVersion = "weir.findings.version" // exchanges facts about clients
+	HealingVersion  = "weir.healing.version"  // repairs other nodes
+	RelayVersion    = "weir.relay.version"    // accepts connections for the HTTP callers of other brokers
+)
 
-// RelayVersion is the feature of brokers that accept connections for the HTTP callers of other brokers.
-// It is never finalized.
-const RelayVersion = "weir.relay.version"
+// Brokers announce these in the same way, for the reports in their heartbeats.
+var (
+	logReports        = FeatureRange{Name: "weir.log.reports", Max: 1}
+	leaderlessReports = FeatureRange{Name: "weir.leaderless.reports", Max: 1}
+	reachReports      = FeatureRange{Name: "weir.reach.reports", Max: 1}
+)
+
+// BrokerFeatures returns the features with which a broker registers.
+func BrokerFeatures() []FeatureRange {
+	return append(slices.Clip(SupportedFeatures), logReports, leaderlessReports, reachReports)
+}
+
+// IsTooOld reports whether a node that announces these features is recognizably older than release 994f6ac, the first
+// with which this one can run in a cluster. lossLevel is the newest of Weir's own features, so a node with it has all.
+//
+// Ask this only about running nodes. A stored registration can be from before an upgrade that stopped all nodes.
+func IsTooOld(features []FeatureRange) bool {
+	return !slices.ContainsFunc(features, func(f FeatureRange) bool { return f.Name == RecoveryVersion && f.Max >= lossLevel })
+}
 
 // IsOnDemand reports whether the first record that needs a feature finalizes it.
 func IsOnDemand(name string) bool {
@@ -184,7 +205,6 @@ func BootstrapRecords(clusterID string, s *config.Static) []Record {
 // when its directories were formatted. formatted holds FeatureLevelRecords and SCRAMRecords.
 func FormattedRecords(clusterID string, s *config.Static, formatted []Record) []Record {
 	records := []Record{&BootstrapRecord{ClusterID: clusterID}}
-	gate := newSecurityGate(NewImage())
 	var users []Record
 	for _, r := range formatted {
 		f, ok := r.(*FeatureLevelRecord)
@@ -197,7 +217,7 @@ func FormattedRecords(clusterID string, s *config.Static, formatted []Record) []
 			records = append(records, unifyMinISR(NewImage(), s)...)
 		}
 	}
-	return append(records, gate.withFeature(users)...)
+	return append(records, NewImage().withSecurityFeature(users)...)
 }
 
 // TooNew returns the first finalized feature whose level this binary does not support, because a

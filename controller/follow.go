@@ -13,9 +13,7 @@ import (
 	"weir/protocol"
 )
 
-// FollowVersion is the feature of clusters with topics that follow another cluster. A broker that
-// is too old for it would let producers write to such topics. The first of them finalizes the
-// feature, and from then on no such broker is admitted.
+// FollowVersion is the feature of clusters with topics that follow another cluster. The first of them finalizes it.
 const FollowVersion = "weir.follow.version"
 
 // FollowedTopic is a topic that follows the topic of another cluster, with what it has there.
@@ -110,7 +108,6 @@ func (c *Controller) followTopics(
 	refuse := func(t *FollowedTopic, why string) {
 		r.Topics = append(r.Topics, failedTopic(t.Name, outcome{protocol.PolicyViolation, why}))
 	}
-	gate, why := newFollowGate(in.Image)
 	w := topicCreation{controller: c, input: in}
 	placer := newPlacer(in)
 	names := map[string]bool{}
@@ -120,9 +117,6 @@ func (c *Controller) followTopics(
 		o := w.checkName(t.Name)
 		epoch, ok := protocol.FirstEpochAbove(t.Epoch)
 		switch {
-		case why != "":
-			refuse(t, why)
-			continue
 		case o.failed():
 			refuse(t, o.message)
 			continue
@@ -162,7 +156,10 @@ func (c *Controller) followTopics(
 	if len(w.records) == 0 {
 		return r, nil
 	}
-	return r, append(append(gate, w.records...), separateProducerIDs(in)...)
+	if in.Image.Feature(FollowVersion) == 0 {
+		w.records = slices.Insert(w.records, 0, Record(&FeatureLevelRecord{Name: FollowVersion, Level: 1}))
+	}
+	return r, append(w.records, separateProducerIDs(in)...)
 }
 
 // followedID returns the id of a new topic that follows another cluster: the id that it has there.
@@ -183,20 +180,6 @@ func (w *topicCreation) followedID(t *FollowedTopic) protocol.UUID {
 // firstEpochOf returns the first leader epoch for further partitions of a topic. If the topic has
 // followed another cluster, it is above all leader epochs there.
 func firstEpochOf(t *Topic) int32 { return protocol.FirstEpochWith(t.Partitions[0].LeaderEpoch) }
-
-// newFollowGate returns the record that finalizes the feature, or why that is not possible.
-func newFollowGate(m *Image) (records []Record, why string) {
-	if m.Feature(FollowVersion) > 0 {
-		return nil, ""
-	}
-	for _, b := range m.brokers {
-		if f, ok := b.feature(FollowVersion); !ok || f.Max < 1 {
-			return nil, fmt.Sprintf("Broker %d runs a version that cannot follow another cluster. "+
-				"Upgrade it first.", b.ID)
-		}
-	}
-	return []Record{&FeatureLevelRecord{Name: FollowVersion, Level: 1}}, ""
-}
 
 // hasFollowers reports whether a topic follows another cluster.
 func (m *configTable) hasFollowers() bool {

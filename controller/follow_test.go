@@ -117,12 +117,3 @@ func TestFollowedID(t *testing.T) {
 		}
 	}
 }
-
-// A broker that does not know such topics would let producers write to them.
-func TestFollowWaitsForOldBrokers(t *testing.T) {
-	w := soleBroker(t) // it serves no features
-	left := w.follow(FollowedTopic{Name: "orders", Partitions: 1, Replicas: 1})
-	if len(left) != 1 || w.m.Topic("orders") != nil {
-		t.Errorf("left out: %+v", left)
-	}
-}

@@ -83,11 +83,11 @@ func TestPreferredElectionWaitsForFirstProbe(t *testing.T) {
 			t.Errorf("%s: postponed = %v, want %v", when, got, want)
 		}
 	}
-	wantPostponed(false, "with brokers of an earlier release")
-	q := registration(3, 1)
-	q.Features = append(q.Features, kmsg.BrokerRegistrationRequestFeature{Name: ReachReports.Name, MaxSupportedVersion: 1})
-	w.handle(q)
+	w.mustRegister(3, 1)
 	w.reportReach(3, reach.Report{Unverified: []int32{0}})
+	for id := range int32(3) {
+		w.beat(id, nil)
+	}
 	wantPostponed(true, "before the probe")
 	w.beat(3, nil)
 	wantPostponed(false, "after the probe")

@@ -20,6 +20,10 @@ const (
 	termFormat    = "%d %x %d %d"
 	recoveryName  = "recovery"
 	producerIDKey = "producer.id"
+	lastLossyKey  = "lossy"
+	// The term of a recovery that has only replaced the voters, and the LastRecovery before it. A later term shows that
+	// other recoveries have followed, also by an earlier version.
+	lastLossyFormat = "%d %d %x"
 )
 
 // Mark identifies committed metadata. The zero value is in every history.
@@ -124,10 +128,16 @@ func (m *configTable) RecoveryTerm() int32 {
 	return t.Number
 }
 
-// LastRecovery describes the last recovery for clients.
+// LastRecovery describes the last recovery that may have lost records, for clients.
 func (m *configTable) LastRecovery() protocol.LastRecovery {
-	t, _ := parseTerm(m.Config(HistoryConfig, recoveryName)[termKey])
-	return protocol.LastRecovery{Number: t.Number / RecoveryTerms, ID: t.ID}
+	set := m.Config(HistoryConfig, recoveryName)
+	t, _ := parseTerm(set[termKey])
+	var term int32
+	var lossy protocol.LastRecovery
+	if _, err := fmt.Sscanf(set[lastLossyKey], lastLossyFormat, &term, &lossy.Number, &lossy.ID); err == nil && term == t.Number {
+		return lossy
+	}
+	return protocol.LastRecovery{Number: lossy.Number + t.Number/RecoveryTerms - term/RecoveryTerms, ID: t.ID}
 }
 
 // RecoveredProducerID returns the first producer id after the last recovery, or 0. Logs may have seen

@@ -152,6 +152,8 @@ func TestUpkeep(t *testing.T) {
 		t.Errorf("the unclean election is due in %d ms, want now", next-w.now)
 	}
 	w.commit(w.c.Tick(w.input(nil)))
+	w.reportLength(1, LogLength{End: 1})
+	w.reportLength(2, LogLength{End: 1})
 	if p := w.part(0); p.Leader != 1 || !p.Recovering {
 		t.Errorf("partition after the unclean election: %+v, want leader 1, recovering", p)
 	}

@@ -6,22 +6,12 @@ import (
 	"weir/internal/report/reach"
 )
 
-// ReachReports is the feature with which a broker registers if its heartbeats contain a reach.Report.
-// It is never finalized, because the reports are not stored. A broker without it blocks no election,
-// and causes no handover.
-var ReachReports = FeatureRange{Name: "weir.reach.reports", Min: 0, Max: 1}
-
 // links says which brokers in service reach each other's inter-broker addresses, according to their
 // last heartbeats. In the zero value, all do.
 type links struct {
 	failures []reach.Failure
 	// isolated are the brokers that most of the others cannot reach.
 	isolated []int32
-}
-
-func (b *Broker) reportsReach() bool {
-	_, ok := b.feature(ReachReports.Name)
-	return ok
 }
 
 func (c *Controller) links(m *Image) (l links) {

@@ -15,13 +15,15 @@ import (
 // An election by lost.data.policy is a recovery of single partitions, and is stored like one (recovered_ends.go). The rest
 // of the cluster keeps running, so its batch also does this:
 //
-//  1. It begins a new leader epoch in each partition that stores positions of groups, and stores those epochs with the
-//     topic that has lost records. Exactly the positions with lower epochs predate the loss.
+//  1. It begins a new leader epoch in each partition of a coordinator, and stores those epochs with the topic that has
+//     lost records. Exactly the positions and transactions with lower epochs predate the loss.
 //  2. If __transaction_state has lost records, it asks for an audit of the open transactions of all partitions.
-//  3. If a log has gone back in time, transactional ids get new producer ids, as after a recovery.
+//  3. If a log has gone back in time, transactional ids get new producer ids, as after a recovery. If it is a log of
+//     __transaction_state, its coordinator rejects the old ones.
 //
 // Differs from Kafka: if a partition continues without lost records (lost.data.policy), commits beyond its end are
-// limited to that end. Kafka keeps them, so groups can skip new records.
+// limited to that end, and its open transactions are aborted. Kafka keeps the commits, so groups can skip new records, and
+// commits what is left of the transactions.
 
 // lossLevel is the level of RecoveryVersion with losses. At level 1, each end belongs to a recovery of all partitions.
 const lossLevel = 2
@@ -97,8 +99,8 @@ func (m *Image) LastLoss(id PartitionID) Loss {
 	return Loss{}
 }
 
-// LastRecovery describes the last recovery for the schema registry, which then skips ids. Each loss in its default topic
-// counts as one.
+// LastRecovery describes the last recovery that may have lost records, for the schema registry, which then skips ids. Each
+// loss in its default topic counts as one.
 func (m *Image) LastRecovery() protocol.LastRecovery {
 	r := m.configTable.LastRecovery()
 	if t := m.Topic("_schemas"); t != nil {
@@ -106,15 +108,6 @@ func (m *Image) LastRecovery() protocol.LastRecovery {
 		r.Number, r.ID = r.Number+loss.Number, r.ID+uint64(loss.AtMs)
 	}
 	return r
-}
-
-func (m *brokerTable) brokersWithoutLossLevel() (ids []int32) {
-	for _, b := range m.brokers {
-		if f, _ := b.feature(RecoveryVersion); f.Max < lossLevel {
-			ids = append(ids, b.ID)
-		}
-	}
-	return ids
 }
 
 // epochsKey is the key of a coordinator topic's first epochs after a loss. Its resource is named by the other topic's id.
@@ -152,16 +145,26 @@ func (m *Image) lossRecords(emptied []EmptiedPartition) (records []Record) {
 		}
 		records = append(records, m.addLoss(p)...)
 	}
-	txns := m.Topic("__transaction_state")
+	txns := m.Topic(txnTopic)
 	if txns != nil && slices.ContainsFunc(emptied, func(p EmptiedPartition) bool { return p.Partly }) {
 		records = append(records, &ConfigRecord{HistoryConfig, recoveryName, producerIDKey, new(fmt.Sprint(m.NextProducerID()))})
 	}
+	for _, p := range emptied {
+		if txns != nil && p.ID.Topic == txns.ID && p.Partly {
+			records = append(records, recoveryNumber(p.ID, producerIDKey, m.NextProducerID()))
+		}
+	}
 	if txns != nil && seen[txns.ID] {
-		for t := range m.Topics() {
-			for n := range t.Partitions {
-				name := recoveredName(PartitionID{t.ID, int32(n)})
-				records = append(records, &ConfigRecord{RecoveryConfig, name, auditKey, new(fmt.Sprint(m.Offset))})
-			}
+		records = append(records, m.auditAll()...)
+	}
+	return records
+}
+
+// auditAll returns the records that make each partition abort the open transactions that no coordinator tracks.
+func (m *Image) auditAll() (records []Record) {
+	for t := range m.Topics() {
+		for n := range t.Partitions {
+			records = append(records, recoveryNumber(PartitionID{t.ID, int32(n)}, auditKey, m.Offset))
 		}
 	}
 	return records
@@ -170,7 +173,7 @@ func (m *Image) lossRecords(emptied []EmptiedPartition) (records []Record) {
 // nextCoordinatorEpochs returns the records that end the current epochs, and the next epochs by their epochsKey.
 func (m *Image) nextCoordinatorEpochs() (records []Record, epochs map[string]string) {
 	epochs = map[string]string{}
-	for _, t := range []*Topic{m.Topic("__consumer_offsets"), m.Topic("__share_group_state")} {
+	for _, t := range []*Topic{m.Topic("__consumer_offsets"), m.Topic("__share_group_state"), m.Topic(txnTopic)} {
 		if t == nil {
 			continue
 		}

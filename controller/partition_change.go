@@ -38,6 +38,8 @@ type partitionChange struct {
 	successor  int32   // the replica to which the leader hands over, or noLeader
 	// mayEmptyISR lets the last member leave the ISR even without eligible leader replicas.
 	mayEmptyISR bool
+	// isLongestComplete is set if longest was compared with a complete replica, so that its election loses nothing.
+	isLongestComplete bool
 
 	isr, replicas, removing, adding []int32
 	targetELR                       []int32
@@ -202,7 +204,7 @@ func (c *partitionChange) chooseLeader() (chooseLeader int32, unclean bool) {
 	// down, which leaves the partition unavailable. The last leader may have lost records that
 	// another replica has, so the partition waits for the longest one where it can.
 	if len(c.isr) == 0 && len(c.targetELR) == 0 &&
-		(c.election == electUnclean || !c.image.comparesLogs(c.old)) {
+		(c.election == electUnclean || len(c.old.Replicas) <= 1) {
 		last := c.old.lastElected()
 		// A reassignment may have removed the replica of the last leader.
 		if slices.Contains(c.replicas, last) && c.acceptable(last) {
@@ -231,6 +233,8 @@ func (c *partitionChange) electLeader(rec *PartitionChangeRecord) {
 		if len(c.isr) >= c.minISR { // one replica is enough, so the others are no longer eligible
 			c.targetELR = []int32{}
 		}
+	case leader == c.longest && c.isLongestComplete:
+		c.isr = []int32{leader}
 	case unclean:
 		rec.ISR = []int32{leader}
 		if !c.old.Recovering {

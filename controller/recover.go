@@ -53,8 +53,19 @@ type Recovery struct {
 	Offset    int64
 	Term      Term
 	ClusterID string // of a new cluster; "" keeps the id
-	// Settles is set if all survivors support RecoveryVersion.
-	Settles bool
+
+	// The following are only set in an automatic recovery, because a restored log looks intact.
+
+	// Kept has the partitions that have lost no complete replica that they need, according to the metadata. The value is a
+	// broker with such a replica, or -1 if the partition had none, and has kept all others.
+	Kept map[PartitionID]int32
+	// AtRisk has the other partitions, and those whose lost replicas may have served clients beyond that metadata.
+	AtRisk map[PartitionID]bool
+	// HasOlderNodes is set if a member would infer the outcome of transactions even in a kept partition. No end then
+	// counts as kept, so that the coordinators abort those transactions first.
+	HasOlderNodes bool
+	// OnlyVoters is set if no partition has lost records. The recovery then stores no ends, and is none for the registry.
+	OnlyVoters bool
 }
 
 // Recover is Recovery.Apply without knowledge of the logs.
@@ -70,6 +81,7 @@ func (r Recovery) Apply(m *Image) (*Image, RecoveryLoss, error) {
 	var records, ends []Record
 	var loss RecoveryLoss
 	recoveries := max(int64(r.Term.Number/RecoveryTerms-m.Epoch/RecoveryTerms), 1)
+	producers := skipToNextRange(m, producerIDHalf+(recoveries-1)*branchProducerIDs, r.Term.ID>>1)
 	for rec := range m.Records() {
 		switch rec := rec.(type) {
 		case *BootstrapRecord:
@@ -79,8 +91,8 @@ func (r Recovery) Apply(m *Image) (*Image, RecoveryLoss, error) {
 				continue
 			}
 			rec.Fenced = true
-			if !slices.Contains(rec.Features, LogReports) { // the backup is from an earlier version, but the node is not
-				rec.Features = append(slices.Clip(rec.Features), LogReports)
+			if !slices.Contains(rec.Features, logReports) { // the backup is from an earlier version, but the node is not
+				rec.Features = append(slices.Clip(rec.Features), logReports)
 			}
 			if r.ClusterID != "" {
 				rec.Endpoints = nil // the original's
@@ -99,22 +111,49 @@ func (r Recovery) Apply(m *Image) (*Image, RecoveryLoss, error) {
 			}
 			rec.LeaderEpoch, rec.PartitionEpoch = int32(leader), rec.PartitionEpoch+int32(skip)
 			r.recoverPartition(rec, r.Copies[id], name, &loss)
-			if r.Settles {
-				ends = append(ends, unsettle(id, RecoveredEnd{Term: r.Term.Number, Epoch: rec.LeaderEpoch})...)
+			if !r.OnlyVoters {
+				ends = append(ends, r.endRecords(m, id, rec.LeaderEpoch, producers.NextProducerID)...)
 			}
 		}
 		records = append(records, rec)
 	}
 	records = slices.Concat(records, ends, r.registerHolders(m))
-	if r.Settles {
-		records = append(records, &FeatureLevelRecord{Name: RecoveryVersion, Level: max(m.Feature(RecoveryVersion), 1)})
+	records = append(records, &FeatureLevelRecord{Name: RecoveryVersion, Level: max(m.Feature(RecoveryVersion), 1)})
+	if r.OnlyVoters {
+		records = append(records, r.onlyVotersRecords(m)...)
 	}
-	producers := skipToNextRange(m, producerIDHalf+(recoveries-1)*branchProducerIDs, r.Term.ID>>1)
 	// Earlier versions cannot tell recovered nodes from old ones, so the feature keeps them out.
 	records = append(records, &FeatureLevelRecord{Name: HealingVersion, Level: 1}, producers, r.Term.Record(), r.Term.recordAs(recoveryName),
 		&ConfigRecord{HistoryConfig, recoveryName, producerIDKey, new(strconv.FormatInt(producers.NextProducerID, 10))})
 	img, _, err := Merge(NewImage(), records, r.Offset, r.Term.Number)
 	return img, loss, err
+}
+
+// endRecords unsettles a partition. One that is still unsettled may lack markers since an earlier recovery.
+func (r Recovery) endRecords(m *Image, id PartitionID, epoch int32, firstProducerID int64) []Record {
+	_, isKept := r.Kept[id]
+	before := m.Recovered(id)
+	isKept = isKept && (!before.Unsettled || before.Last().Kept)
+	isIntact := isKept && !r.AtRisk[id]
+	e := RecoveredEnd{Term: r.Term.Number, Epoch: epoch}
+	if !r.HasOlderNodes {
+		e.Kept, e.Intact = isKept, isIntact
+	}
+	records := unsettle(id, e)
+	if !isIntact && m.TopicByID(id.Topic).Name == txnTopic {
+		records = append(records, recoveryNumber(id, producerIDKey, firstProducerID))
+	}
+	return records
+}
+
+func (r Recovery) onlyVotersRecords(m *Image) []Record {
+	last := m.configTable.LastRecovery()
+	records := []Record{&ConfigRecord{HistoryConfig, recoveryName, lastLossyKey, new(fmt.Sprintf(lastLossyFormat, r.Term.Number, last.Number, last.ID))}}
+	// A detached topic knows its source's transactions by their leader epochs, but after the skip, its own look the same.
+	if m.Feature(FollowVersion) > 0 {
+		records = append(records, m.auditAll()...)
+	}
+	return records
 }
 
 // registerHolders registers the brokers that have logs but joined after m, so that elections wait for them.
@@ -128,7 +167,7 @@ func (r Recovery) registerHolders(m *Image) (records []Record) {
 	for _, id := range r.Survivors {
 		if holds[id] && m.Broker(id) == nil {
 			records = append(records, &RegisterBrokerRecord{
-				BrokerID: id, BrokerEpoch: r.Offset, Fenced: true, Features: append(slices.Clip(SupportedFeatures), LogReports),
+				BrokerID: id, BrokerEpoch: r.Offset, Fenced: true, Features: BrokerFeatures(),
 			})
 		}
 	}
@@ -157,6 +196,9 @@ func (r Recovery) recoverPartition(p *PartitionRecord, copies []LogCopy, name st
 	}
 	if len(p.Replicas) > 1 {
 		p.LastELR = []int32{noLeader} // see isRecovered
+		if keeper := r.Kept[PartitionID{p.TopicID, p.PartitionID}]; r.OnlyVoters && keeper != noLeader {
+			p.LastELR = append(p.LastELR, keeper)
+		}
 	}
 	p.Directories = slices.Clone(p.Directories)
 	for i, id := range p.Replicas {

@@ -22,9 +22,11 @@ import (
 //  2. The partition's leader reports the offset at which those batches end. It reads that from its leader epochs, so
 //     writes need not wait. The first report is final.
 //  3. The leader reports the partition as settled once no transaction from before that offset is open.
+//
+// A recovery stores an end for all partitions, or for none if it only replaces the voters.
 
 // RecoveryVersion is the feature of these records, and of the call with which leaders ask for the outcome of
-// transactions. A recovery finalizes it if all nodes support it.
+// transactions. A recovery finalizes it.
 const RecoveryVersion = "weir.recovery.version"
 
 // RecoveryConfig is the private type of the resources that store a RecoveredPartition.
@@ -37,12 +39,27 @@ const (
 	lossPrefix   = "loss" // followed by Loss.Number
 )
 
+// The words that can follow the numbers of an end.
+const (
+	keptField   = "kept"
+	intactField = "intact"
+)
+
+// txnTopic stores the state of the transaction coordinators.
+const txnTopic = "__transaction_state"
+
+// SkipsBefore returns how often recoveries have skipped a partition's leader epochs before one of them.
+func SkipsBefore(leaderEpoch int32) int32 { return leaderEpoch / recoveryEpochs }
+
 // RecoveredEnd is where one recovery has left a partition.
 type RecoveredEnd struct {
 	Term  int32 // identifies the recovery; 0 for a loss
 	Epoch int32 // no leader before the recovery had this epoch, and none after it has a lower one
 	End   int64 // -1 until a leader has reported it
 	Loss  Loss  `json:"-"`
+	// Kept is set if an automatic recovery has kept a replica that was complete according to the surviving metadata. All such
+	// logs fit each other. Intact is set if, besides, no lost replica can have accepted further records.
+	Kept, Intact bool `json:"-"`
 }
 
 // IsLoss reports whether lost.data.policy has caused the end, and not a recovery of the whole cluster.
@@ -53,8 +70,18 @@ type RecoveredPartition struct {
 	ID        PartitionID
 	Ends      []RecoveredEnd // oldest first
 	Unsettled bool           // an end is unknown, or a transaction from before the last recovery may be open
-	// Audit is the Loss.Batch in which a coordinator may have forgotten a transaction that is still open here, or 0.
+	// Audit is a metadata offset at which the partition may have had an open transaction that no coordinator tracks, or 0.
 	Audit int64 `json:",omitempty"`
+	// FirstProducerID is the first producer id since a partition of __transaction_state has last gone back in time, or 0.
+	FirstProducerID int64 `json:"-"`
+}
+
+// Last returns the newest end, or the zero value.
+func (p RecoveredPartition) Last() RecoveredEnd {
+	if len(p.Ends) == 0 {
+		return RecoveredEnd{}
+	}
+	return p.Ends[len(p.Ends)-1]
 }
 
 func recoveredName(id PartitionID) string {
@@ -80,6 +107,12 @@ func (e RecoveredEnd) record(id PartitionID) Record {
 	if e.IsLoss() {
 		value = fmt.Sprint(e.Epoch, e.End, e.Loss.Batch, e.Loss.AtMs, e.Loss.Partly)
 	}
+	if e.Kept {
+		value += " " + keptField
+	}
+	if e.Intact {
+		value += " " + intactField
+	}
 	return &ConfigRecord{RecoveryConfig, recoveredName(id), e.key(), &value}
 }
 
@@ -99,6 +132,7 @@ func parseEnd(key, value string) (e RecoveredEnd, ok bool) {
 		e.Loss = Loss{number(fields[2], 64), number(fields[3], 64), int32(number(key, 32)), fields[4] == "true"}
 	} else {
 		e.Term = int32(number(key, 32))
+		e.Kept, e.Intact = slices.Contains(fields, keptField), slices.Contains(fields, intactField)
 	}
 	return e, ok
 }
@@ -107,6 +141,11 @@ func parseEnd(key, value string) (e RecoveredEnd, ok bool) {
 func unsettle(id PartitionID, e RecoveredEnd) []Record {
 	e.End = -1
 	return []Record{&ConfigRecord{RecoveryConfig, recoveredName(id), unsettledKey, new("true")}, e.record(id)}
+}
+
+// recoveryNumber returns the record that sets a partition's Audit or FirstProducerID.
+func recoveryNumber(id PartitionID, key string, n int64) Record {
+	return &ConfigRecord{RecoveryConfig, recoveredName(id), key, new(strconv.FormatInt(n, 10))}
 }
 
 // Recovered returns the recoveries of a partition.
@@ -121,6 +160,8 @@ func (m *Image) Recovered(id PartitionID) RecoveredPartition {
 			p.Unsettled = true
 		case auditKey:
 			p.Audit, _ = strconv.ParseInt(value, 10, 64)
+		case producerIDKey:
+			p.FirstProducerID, _ = strconv.ParseInt(value, 10, 64)
 		default:
 			if e, ok := parseEnd(key, value); ok {
 				p.Ends = append(p.Ends, e)
@@ -157,6 +198,15 @@ func (m *Image) Unsettled() iter.Seq[RecoveredPartition] {
 func (m *Image) Limit(own RecoveredPartition, epoch int32, id PartitionID) (end int64, known bool) {
 	end = min(m.recoveryLimit(own, epoch, id), m.lossLimit(own.ID, epoch, id))
 	return end, end >= 0
+}
+
+// HasLost reports whether the partition id may have lost records since a leader epoch of a coordinator's own partition.
+func (m *Image) HasLost(own RecoveredPartition, epoch int32, id PartitionID) bool {
+	isLater := func(e RecoveredEnd) bool {
+		return slices.ContainsFunc(own.Ends, func(o RecoveredEnd) bool { return o.Term == e.Term && epoch < o.Epoch })
+	}
+	return m.lossLimit(own.ID, epoch, id) != math.MaxInt64 ||
+		slices.ContainsFunc(m.Recovered(id).Ends, func(e RecoveredEnd) bool { return !e.IsLoss() && !e.Intact && isLater(e) })
 }
 
 // recoveryLimit is Limit for the recoveries of the whole cluster. It returns -1 while an end is unknown.

@@ -12,9 +12,9 @@ func TestRecoveredEnds(t *testing.T) {
 	m := elrCluster(t).m
 	id := PartitionID{m.Topic("t").ID, 0}
 	epoch := func() int32 { return m.Partition(id.Topic, 0).LeaderEpoch }
-	recoverWith := func(settles bool) {
+	recoverAll := func() {
 		t.Helper()
-		r := Recovery{Survivors: []int32{0, 1, 2}, Offset: m.Offset + 1, Term: Term{m.Epoch + RecoveryTerms, 7, m.Offset, m.Epoch}, Settles: settles}
+		r := Recovery{Survivors: []int32{0, 1, 2}, Offset: m.Offset + 1, Term: Term{m.Epoch + RecoveryTerms, 7, m.Offset, m.Epoch}}
 		var err error
 		if m, _, err = r.Apply(m); err != nil {
 			t.Fatal(err)
@@ -43,12 +43,7 @@ func TestRecoveredEnds(t *testing.T) {
 		}
 	}
 
-	recoverWith(false)
-	expect(0, math.MaxInt64, 0)
-	if m.Feature(RecoveryVersion) != 0 {
-		t.Error("the feature is finalized although a node lacks it")
-	}
-	recoverWith(true)
+	recoverAll()
 	first := epoch()
 	expect(first-1, -1, 1)
 	expect(first, math.MaxInt64, 1)
@@ -59,12 +54,12 @@ func TestRecoveredEnds(t *testing.T) {
 	send(report(20, first, false))
 	expect(0, 10, 0)
 
-	recoverWith(true)
+	recoverAll()
 	expect(0, -1, 1)
 	send(report(30, epoch(), false))
 	expect(0, 10, 0)
 	expect(first, 30, 0)
-	recoverWith(true)
+	recoverAll()
 	send(report(3, epoch(), false))
 	expect(0, 3, 0)
 
@@ -80,7 +75,7 @@ func TestLostPartitionEndsAtZero(t *testing.T) {
 		w := elrCluster(t)
 		w.mustRegister(3, 1)
 		w.commit([]Record{&ConfigRecord{TopicConfig, "t", "remote.storage.enable", &tiered}})
-		r := Recovery{Survivors: []int32{3}, Offset: w.m.Offset + 1, Term: Term{w.m.Epoch + RecoveryTerms, 7, w.m.Offset, w.m.Epoch}, Settles: true}
+		r := Recovery{Survivors: []int32{3}, Offset: w.m.Offset + 1, Term: Term{w.m.Epoch + RecoveryTerms, 7, w.m.Offset, w.m.Epoch}}
 		m, _, err := r.Apply(w.m)
 		if err != nil {
 			t.Fatal(err)

@@ -39,15 +39,11 @@ func (c *Controller) registerBroker(
 		Incarnation: q.IncarnationID,
 		BrokerEpoch: PendingEpoch,
 		Endpoints:   endpointsOf(q),
+		Features:    featuresOf(q),
 		Fenced:      true,
 	}
 	if q.Rack != nil {
 		rec.Rack = clone(*q.Rack)
-	}
-	for _, f := range q.Features {
-		rec.Features = append(rec.Features, FeatureRange{
-			clone(f.Name), f.MinSupportedVersion, f.MaxSupportedVersion,
-		})
 	}
 	for _, d := range q.LogDirs {
 		rec.LogDirs = append(rec.LogDirs, d)
@@ -106,6 +102,13 @@ func endpointsOf(q *kmsg.BrokerRegistrationRequest) []Endpoint {
 	return e
 }
 
+func featuresOf(q *kmsg.BrokerRegistrationRequest) (features []FeatureRange) {
+	for _, f := range q.Features {
+		features = append(features, FeatureRange{clone(f.Name), f.MinSupportedVersion, f.MaxSupportedVersion})
+	}
+	return features
+}
+
 func (c *Controller) checkRegistration(
 	in Input, q *kmsg.BrokerRegistrationRequest, old *Broker,
 ) protocol.Code {
@@ -120,7 +123,7 @@ func (c *Controller) checkRegistration(
 	if q.IsMigratingZkBroker {
 		return protocol.BrokerIDNotRegistered
 	}
-	if !m.featuresFit(q) {
+	if IsTooOld(featuresOf(q)) || !m.featuresFit(q) {
 		return protocol.UnsupportedVersion
 	}
 	if len(q.LogDirs) == 0 {

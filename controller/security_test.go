@@ -153,23 +153,11 @@ func TestTooManyDeletedACLs(t *testing.T) {
 	}
 }
 
-// A broker that cannot read such records must never meet one.
-func TestSecurityWaitsForOldBrokers(t *testing.T) {
+// The first such record finalizes the feature, even beside a registration from before an upgrade.
+func TestSecurityFeature(t *testing.T) {
 	w := soleBroker(t) // it serves no features
-	if got := w.createACLs(creation("a", "User:a", acl.Read)); got[0] != protocol.UnsupportedVersion || w.m.Feature(SecurityVersion) != 0 {
+	if got := w.createACLs(creation("a", "User:a", acl.Read)); got[0] != protocol.None || w.m.Feature(SecurityVersion) != 1 {
 		t.Error(got)
-	}
-	w = securedBroker(t)
-	w.createACLs(creation("a", "User:a", acl.Read))
-	q := kmsg.NewPtrBrokerRegistrationRequest()
-	q.BrokerID, q.ClusterID = 2, w.m.ClusterID
-	for _, f := range SupportedFeatures {
-		if f.Name != SecurityVersion {
-			q.Features = append(q.Features, kmsg.BrokerRegistrationRequestFeature{Name: f.Name, MinSupportedVersion: f.Min, MaxSupportedVersion: f.Max})
-		}
-	}
-	if r := w.handle(q).(*kmsg.BrokerRegistrationResponse); r.ErrorCode != int16(protocol.UnsupportedVersion) {
-		t.Errorf("an old broker is let in: %v", protocol.Code(r.ErrorCode))
 	}
 	down := &kmsg.UpdateFeaturesRequest{FeatureUpdates: []kmsg.UpdateFeaturesRequestFeatureUpdate{{Feature: SecurityVersion, UpgradeType: 2}}}
 	if r := w.handle(down).(*kmsg.UpdateFeaturesResponse); r.ErrorCode == 0 {

@@ -19,8 +19,7 @@ import (
 //     under the opposite condition. So stepping back never rejects a write or removes the last member.
 //  3. A replica leaves the eligible leader replicas only if it is blocked, and the leader can take
 //     writes. Other damage does not keep it from catching up, and it may be needed as the next leader.
-//  4. The reports are not stored in the metadata. A new controller has them after one heartbeat, and
-//     an older version ignores them.
+//  4. The reports are not stored in the metadata. A new controller has them after one heartbeat.
 //  5. Until then a broker is unknown. It is elected after the healthy and before the sick ones, and nothing
 //     is discarded because of it: no leadership, no place in the ISR, no eligibility and no replica.
 //

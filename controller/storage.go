@@ -60,7 +60,7 @@ func (n NodeStorage) Record(node int32) Record {
 	return &ConfigRecord{HistoryConfig, storageName, decimal(node), new(toJSON(n))}
 }
 
-// Storage returns the zero value for a node of an earlier version, and for a cluster's only directory.
+// Storage returns the zero value for a node that has last run with an earlier release, and for a cluster's only directory.
 func (m *configTable) Storage(node int32) NodeStorage {
 	return fromJSON[NodeStorage](m.Config(HistoryConfig, storageName)[decimal(node)])
 }
@@ -172,7 +172,7 @@ func (m *Image) compareStorage(node int32, v StorageView, known []string) NodeSt
 		if !isRecorded { // of an earlier version: only its replacement is known
 			d.Expendable = len(v.Present) > 0 && !slices.ContainsFunc(v.Present, func(d NodeDir) bool { return !d.Expendable })
 		}
-		d.Missing, d.Named = true, isNamed(v.Settings, id)
+		d.Missing, d.Named = true, m.lists(v.Settings, id)
 		d.Expendable = d.Expendable && (v.IsMounted == nil || !v.IsMounted(d))
 		next.Dirs = append(next.Dirs, d)
 	}
@@ -199,7 +199,7 @@ func AreGivenUp(s *config.Static, ids []string) bool {
 // of the bucket.
 func (m *Image) GivesUp(s *config.Static, n NodeStorage, id string, isTiered bool) bool {
 	switch d, _ := n.Dir(id); {
-	case d.Named || isNamed(s, id):
+	case d.Named || m.lists(s, id):
 		return true
 	case n.Policy == WaitForData || ExplicitPolicy(s) == WaitForData:
 		return false
@@ -215,8 +215,19 @@ type AutomaticRecovery struct {
 	Number  int32 // counts them from 1
 	AtMs    int64
 	Emptied []int32 // the nodes that had lost their metadata
-	// Partitions counts those of which no in-sync or eligible replica has survived.
+	// Partitions counts those that may have lost records.
 	Partitions int
+	OnlyVoters bool `json:",omitempty"` // see Recovery
+	// Earlier is the last one with Partitions, if this one has none. So a routine recovery hides no loss.
+	Earlier *AutomaticRecovery `json:",omitempty"`
+}
+
+// LastLossy returns the last recovery up to r that may have lost records, or nil.
+func (r AutomaticRecovery) LastLossy() *AutomaticRecovery {
+	if r.Partitions > 0 {
+		return &r
+	}
+	return r.Earlier
 }
 
 // Record returns the record that stores r.

@@ -56,7 +56,7 @@ func (m *Image) WithPolicy(d offline.Diagnosis, s *config.Static) offline.Diagno
 	}
 	d.Directories = slices.Sorted(maps.Keys(awaited))
 	d.WithoutDir = slices.Compact(slices.Sorted(slices.Values(slices.AppendSeq(slices.Clip(d.WithoutDir), maps.Values(awaited)))))
-	d.Continues, d.Outdated = len(d.Directories) == 0, m.brokersWithoutLossLevel()
+	d.Continues = len(d.Directories) == 0
 	return d
 }
 

@@ -20,7 +20,7 @@ func TestStranded(t *testing.T) {
 			&RegisterBrokerRecord{BrokerID: 1},
 			&RegisterBrokerRecord{BrokerID: 2, Fenced: test.fenced},
 			&TopicRecord{Name: "orders", TopicID: topic},
-			&PartitionRecord{TopicID: topic, Replicas: []int32{1, 2}, Leader: test.leader,
+			&PartitionRecord{TopicID: topic, Replicas: []int32{1, 2}, ISR: []int32{1}, Leader: test.leader,
 				Directories: make([]protocol.UUID, 2)},
 		}, 1, 0)
 		if err != nil {

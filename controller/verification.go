@@ -41,7 +41,7 @@ func (c *Controller) isVerifying(m *Image, nowMs int64) bool {
 		return false
 	}
 	for _, from := range m.brokers {
-		if !m.Active(from.ID) || !from.reportsReach() {
+		if !m.Active(from.ID) {
 			continue
 		}
 		s := c.sessions[from.ID]
@@ -70,7 +70,7 @@ func (c *Controller) awaitsProbes(in Input, p *Partition, target []int32) (waits
 		s.probedUntilMs = in.SteadyMs + probedForMs
 		waits = waits || in.SteadyMs-s.probedSinceMs < maxVerifyMs && slices.ContainsFunc(m.brokers, func(b *Broker) bool {
 			r := &c.sessions[b.ID].reach
-			return b.ID != id && m.Active(b.ID) && b.reportsReach() &&
+			return b.ID != id && m.Active(b.ID) &&
 				!slices.Contains(r.Confirmed, id) && reach.Find(r.Failures, b.ID, id) == nil
 		})
 	}

@@ -4,4 +4,6 @@
 //
 // Gossip does not probe a member whose round trip exceeds about 90 ms (distant.go). Such a host's failure can
 // take broker.session.timeout.ms to detect, as in Kafka.
+//
+// The layer has the gossip and the streams between nodes. It may import protocol and internal.
 package membership

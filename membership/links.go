@@ -16,8 +16,8 @@ import (
 
 // A member without sockets gets its packets on links: streams that stay open, on which each packet
 // follows its uint16 length. A link carries packets in one direction and may lose them, like a
-// network. Members of earlier versions do not ask for links (tagLinks), so each probe of theirs
-// needs a new stream, with its TLS handshake and authentication.
+// network. A member asks for links with tagLinks. Without one, each probe would
+// need a new stream, with its TLS handshake and authentication.
 const (
 	linkQueue   = 64 // packets that wait for a link
 	linkTimeout = 4 * time.Second

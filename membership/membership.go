@@ -27,7 +27,7 @@ type Member struct {
 	Node        int32
 	Incarnation string // identifies the process
 	Address     string // host:port for streams
-	Listener    string // the kind of the listener at Address; empty for earlier versions
+	Listener    string // the kind of the listener at Address
 	Rack        string
 	Version     string
 	Status      Status

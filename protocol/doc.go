@@ -4,4 +4,6 @@
 // The package knows nothing of brokers, logs or sockets, so the proxy can use it too. Start reading
 // at apis.go (the API keys, their versions, and which broker answers them), then header.go (request
 // and response headers) and decode.go.
+//
+// The layer has the formats of messages and record batches. It may import only internal.
 package protocol

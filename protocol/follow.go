@@ -26,6 +26,13 @@ func FirstEpochWith(epoch int32) int32 { return epoch &^ (epochsPerCluster - 1) 
 // partition cannot follow: see ExplainSource.
 const SourceEnd = -1000
 
+// SourceCompacted is the error code of SourceEnd for a partition that may have missed a tombstone. Kafka
+// never returns this code for ListOffsets or Fetch.
+const SourceCompacted = PositionOutOfRange
+
+// SourceConfigsDenied replaces SourceCompacted if the source does not reveal delete.retention.ms.
+const SourceConfigsDenied = InvalidConfig
+
 // ExplainSource returns why a partition cannot follow another cluster, for an error code of
 // SourceEnd.
 func ExplainSource(code Code) string {
@@ -43,6 +50,12 @@ func ExplainSource(code Code) string {
 		return "the topic was deleted and recreated in the source cluster"
 	case OffsetOutOfRange:
 		return "the source cluster has lost records that were already copied"
+	case SourceCompacted:
+		return "the source cluster has removed records that were not copied, and the topic is not known to have caught up " +
+			"within delete.retention.ms, so deleted keys may remain here"
+	case SourceConfigsDenied:
+		return "the source cluster has removed records that were not copied, and denies DESCRIBE_CONFIGS on the topic, so " +
+			"delete.retention.ms is unknown and deleted keys may remain here"
 	case BrokerNotAvailable, NotLeaderOrFollower:
 		return "the partition's leader is not currently following the source cluster"
 	case PolicyViolation:

@@ -28,4 +28,7 @@
 // With routes, a subscription that the home's brokers would assign, or an ACL, gets INVALID_REQUEST for a
 // topic of another cluster, and a transaction gets POLICY_VIOLATION. The second of two topics with the same
 // id gets INVALID_TOPIC_EXCEPTION.
+//
+// The layer has the proxy, its filters, its configuration file and its recordings. It may import client,
+// schema, security, config, wal/vfs, protocol and internal.
 package proxy

@@ -6,6 +6,9 @@ import (
 	"log"
 	"os"
 
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
 	"weir/broker"
 	"weir/config"
 	"weir/proxy"
@@ -27,11 +30,17 @@ func ExampleStart() {
 	defer p.Close()
 
 	addr := p.Addr()
-	status, err := broker.ReadClusterStatus(context.Background(), addr)
+	client, err := kgo.NewClient(kgo.SeedBrokers(addr))
 	if err != nil {
 		log.Fatal(err)
 	}
-	fmt.Println("the broker has the address of the proxy:", status.Members[0].Address == addr)
+	defer client.Close()
+	brokers, err := kadm.NewClient(client).ListBrokers(context.Background())
+	if err != nil {
+		log.Fatal(err)
+	}
+	advertised := fmt.Sprint(brokers[0].Host, ":", brokers[0].Port)
+	fmt.Println("the broker has the address of the proxy:", advertised == addr)
 	// Output: the broker has the address of the proxy: true
 }
 

@@ -6,4 +6,7 @@
 // PrincipalMapper, which finds the principal of a certificate. The proxy has settings of its own.
 // It uses TLSFiles for TLS, Users to authenticate its clients, and Credentials to authenticate to
 // brokers.
+//
+// The layer has TLS, the SASL mechanisms, ACLs and the entry of all HTTP services. It may import config,
+// protocol and internal.
 package security

@@ -16,6 +16,7 @@ import (
 	"weir/internal/sys/budget"
 	"weir/internal/sys/direntry"
 	"weir/internal/sys/syserr"
+	"weir/internal/sys/workdir"
 	"weir/wal/vfs"
 )
 
@@ -91,7 +92,7 @@ func OpenDir(path string, opts Options) (*Dir, error) {
 	if opts.CutTailRetention == 0 {
 		opts.CutTailRetention = defaultCutTailRetention
 	}
-	path, err := filepath.Abs(path)
+	path, err := workdir.Abs(path)
 	if err != nil {
 		return nil, fmt.Errorf("log directory %s: %w", path, err)
 	}
@@ -431,28 +432,6 @@ func (d *Dir) Room() (total, usable int64, err error) {
 		return 0, 0, fmt.Errorf("log directory: %w", err)
 	}
 	return st.Total, st.Usable, nil
-}
-
-// Usage returns the disk usage of the logs, and the space of the file system. The size of a log
-// that has not been loaded is taken from the checkpoint.
-func (d *Dir) Usage() (Space, error) {
-	total, usable, err := d.Room()
-	if err != nil {
-		return Space{}, err
-	}
-	sizes := d.journal.logSizes()
-	d.mu.Lock()
-	for name, l := range d.logs {
-		if l.loaded.Load() {
-			sizes[name] = l.size.Load()
-		}
-	}
-	d.mu.Unlock()
-	sp := Space{Total: total, Usable: usable}
-	for _, n := range sizes {
-		sp.Size += n
-	}
-	return sp, nil
 }
 
 // Checkpoint saves the hints, log start offsets and synced positions that have changed, in a

@@ -7,6 +7,8 @@
 // at dir.go, which manages a log directory, then log.go, which manages the log of a partition.
 // Compaction is in clean.go, and the repair of damage in repair.go.
 //
+// The layer has the log and the file system below it. It may import protocol/record and internal.
+//
 // # Lock order
 //
 // A goroutine takes locks in this order, and those of only one log:

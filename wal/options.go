@@ -68,13 +68,6 @@ type Options struct {
 	tailBudget int64
 }
 
-// Space is the disk usage of a log directory, in bytes.
-type Space struct {
-	Size   int64 // size of its logs
-	Total  int64 // the size of the file system
-	Usable int64 // how much can still be written
-}
-
 // Policy contains the topic settings that determine when a new file is started. It applies from the
 // next append and can be changed at any time.
 type Policy struct {

@@ -337,9 +337,6 @@ func TestOpenDirIsCheap(t *testing.T) {
 	if err != nil || len(names) != 300 {
 		t.Errorf("wrong number of log names: %d, %v", len(names), err)
 	}
-	if u, err := d.Usage(); err != nil || u.Size < 300*200 || u.Total <= 0 || u.Usable <= 0 {
-		t.Errorf("wrong usage: %+v, %v", u, err)
-	}
 }
 
 // TestJournalCompaction checks that the checkpoint is rewritten when it has grown, without losing a

@@ -13,7 +13,7 @@ permissions:
 
 jobs:
   dist:
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     timeout-minutes: 90
     steps:
       - uses: actions/checkout@v5

@@ -12,7 +12,7 @@ permissions:
 
 jobs:
   list:
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     outputs:
       suites: ${{ steps.list.outputs.suites }}
     steps:
@@ -26,8 +26,8 @@ jobs:
       fail-fast: false
       matrix:
         suite: ${{ fromJSON(needs.list.outputs.suites) }}
-    runs-on: ubuntu-latest
-    timeout-minutes: 120
+    runs-on: ubuntu-24.04
+    timeout-minutes: 170 # the longest suite has 140
     steps:
       - uses: actions/checkout@v5
         with:
@@ -38,8 +38,8 @@ jobs:
           cache-dependency-path: "**/go.sum"
       - uses: mamba-org/setup-micromamba@v2
         if: matrix.suite == 'kubernetes'
-      # Network namespaces and mounts need root.
-      - run: sudo --preserve-env env "PATH=$PATH" make soak SUITES=${{ matrix.suite }}
+      # Network namespaces and mounts need root. Rust and the caches are in the runner's HOME.
+      - run: sudo env "HOME=$HOME" "PATH=$PATH" CI=true make soak SUITES=${{ matrix.suite }}
       - uses: actions/upload-artifact@v4
         if: failure()
         with:
@@ -47,7 +47,7 @@ jobs:
           path: bin/soak
 
   govulncheck:
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     timeout-minutes: 20
     steps:
       - uses: actions/checkout@v5

@@ -371,8 +371,9 @@ func TestBranchAtDuration(t *testing.T) {
 	old := len(everything(t, source, kgo.ReadUncommitted(), "accounts"))
 	write(t, client(t, source, kgo.AllowAutoTopicCreation()), "late", "new")
 	data := filepath.Join(t.TempDir(), "data")
-	for range 2 {
-		b := Start(t, Branch(source.Addr()), Set("branch.at", "1d12h"), Set("log.dirs", data))
+	// At a later start, a time of today is neither another time than the branch's, nor in the future.
+	for _, at := range []string{"1d12h", "1d12h", "23:59:59.999"} {
+		b := Start(t, Branch(source.Addr()), Set("branch.at", at), Set("log.dirs", data))
 		if got := everything(t, b, kgo.ReadUncommitted(), "accounts", "late"); len(got) != old {
 			t.Errorf("the branch has %d records, want the %d old ones", len(got), old)
 		}

@@ -10,18 +10,18 @@ import (
 	"strings"
 	"testing"
 
-	"weir/broker"
+	"weir/internal/report/status"
 )
 
 // alive returns how many brokers serve, as a client of the broker at addr reads it.
 func alive(t testing.TB, addr string) int {
 	t.Helper()
-	status, err := broker.ReadClusterStatus(t.Context(), addr)
+	s, err := status.Read(t.Context(), addr)
 	if err != nil {
 		t.Fatal(err)
 	}
 	n := 0
-	for _, m := range status.Members {
+	for _, m := range s.Members {
 		if m.Broker == "alive" {
 			n++
 		}

@@ -27,6 +27,8 @@ func TestSummary(t *testing.T) {
 	b := brokertest.Start(t)
 	kafka := brokertest.Control(t, b)
 	kafka.Produce("orders", order("tea"), order("milk"), order("two\nlines\x1b[2J"))
+	// A summary does not wait for the coordinators, which load in the background.
+	testwait.Condition(t, "the summary is complete", func() bool { return !strings.Contains(wantSummary(t, kafka), "incomplete") })
 	wantSummary(t, kafka, "Clients: none", b.Addr(), "Groups: none\n", "Findings: none\n")
 
 	kafka.CreateTopic(brokertest.Topic{Name: "shipments"})

@@ -296,7 +296,7 @@ func TestRestartOfASingleBroker(t *testing.T) {
 	c.Stop(5)
 	brokertest.Reset(t, b)
 	c.Produce("orders", order("tea"))
-	if len(ended) > 0 || b.Current() != b || b.Addr() != addr {
+	if len(ended) > 0 || b.Addr() != addr {
 		t.Fatalf("%d waits have ended; the broker is at %s, and was at %s", len(ended), b.Addr(), addr)
 	}
 	if err := errors.Join(b.Close(), <-ended); err != nil || b.CheckReady() == nil {

@@ -8,7 +8,6 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -16,6 +15,7 @@ import (
 
 	"weir/broker"
 	"weir/internal/net/memnet"
+	"weir/internal/testkit/synctest"
 	"weir/internal/testkit/testenv"
 	"weir/proxy"
 )

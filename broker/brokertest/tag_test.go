@@ -31,7 +31,7 @@ func TestBuildTag(t *testing.T) {
 		}
 	}
 	if testing.Short() { // only the packages that differ, and those that use them
-		runGo(t, "build", "-tags", "weir_lean", "weir/broker/tier/s3", "weir/broker/login")
+		runGo(t, "build", "-tags", "weir_lean", "weir/broker/internal/remote/tier/s3", "weir/broker/internal/request/login")
 		return
 	}
 	out := runGo(t, "test", "-vet=off", "-v", "-tags", "weir_lean", "-run", "^TestLeanBroker$", ".")

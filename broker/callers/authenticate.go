@@ -28,7 +28,6 @@ type Authenticator struct {
 	policy  atomic.Pointer[readPolicy]
 	hashing chan struct{} // one password at a time, so that wrong ones take at most one CPU
 
-	hasWarned    atomic.Bool  // of a broker that accepts no relay
 	lastProvider atomic.Int32 // the broker that DialService has reached last
 }
 

@@ -72,15 +72,10 @@ func (a *Authenticator) dial(ctx context.Context, p proof, address string) (net.
 	case p.isShared:
 	case to == nil && !isEquivalent:
 		return nil, errors.New("it is not in this broker's metadata yet")
-	case to != nil && to.Supports(controller.RelayVersion):
+	case to != nil:
 		if nc, err := relay(ctx, n, to, p.Caller); err == nil || !isEquivalent {
 			return nc, err
 		}
-	case !p.isRepeatable:
-		return nil, errors.New("its version cannot accept this caller from another broker: upgrade it")
-	case !isEquivalent && !a.hasWarned.Swap(true):
-		n.Log().Warn("another broker applies ACLs to this broker's address instead of the HTTP callers', "+
-			"because it runs an earlier version: upgrade it", "broker", to.ID)
 	}
 	nc, err := n.Config().Dial(ctx, "tcp", address)
 	if l := n.Logins().Listener(p.Listener); err == nil && l != nil {
@@ -126,7 +121,7 @@ func (a *Authenticator) DialService(ctx context.Context, url string, who *web.Ca
 	n := a.node()
 	var others []*controller.Broker
 	for _, b := range n.Raft().Image().Brokers() {
-		if b.ID != n.ID() && !b.Fenced && b.Supports(controller.RelayVersion) {
+		if b.ID != n.ID() && !b.Fenced {
 			others = append(others, b)
 		}
 	}

@@ -2,7 +2,6 @@ package control
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -11,7 +10,6 @@ import (
 
 	"weir/broker/internal/replication/partition"
 	"weir/broker/internal/request/api"
-	"weir/protocol"
 	"weir/protocol/record"
 )
 
@@ -130,7 +128,7 @@ func (v view) readGroup(ctx context.Context, name string) (g *Group, err error) 
 	err = v.atCoordinator(ctx, name, func(ctx context.Context, s *api.Server) error {
 		// OffsetFetch comes first, because it fails if the broker is not the coordinator yet.
 		offsets, err := committedOffsets(ctx, s, name)
-		if err != nil && !errors.Is(err, protocol.GroupIDNotFound) { // the response for a share group
+		if err != nil {
 			return err
 		}
 		all, err := listGroups(ctx, s)

@@ -74,17 +74,27 @@ func writeOwner(f vfs.FS, dir string, o owner) error {
 // check returns an error if this node cannot use a directory of owner o. An unknown cluster id
 // matches any cluster.
 func (o owner) check(dir, clusterID string, nodeID int32) error {
-	const orEmpty = ", or empty the directory, which deletes its records"
+	const (
+		swapBack = "if volumes or disks are swapped, swap them back. Otherwise "
+		orEmpty  = ", or empty the directory, which deletes its records"
+	)
 	if o.NodeID != nodeID {
-		return remedy.With(fmt.Errorf("log directory %s belongs to broker %d, but node.id is %d: set node.id=%[2]d"+orEmpty,
-			dir, o.NodeID, nodeID),
-			remedy.Set{When: "To keep the data, use the old id in any list of voters", Key: "node.id", Value: fmt.Sprint(o.NodeID)},
+		return remedy.With(fmt.Errorf("log directory %s belongs to broker %d, but node.id is %d: "+swapBack+
+			"set node.id=%[2]d"+orEmpty, dir, o.NodeID, nodeID),
+			swapVolumes(fmt.Sprintf("nodes %d and %d", nodeID, o.NodeID)),
+			remedy.Set{When: "If this node's id has changed, use the old id in any list of voters", Key: "node.id", Value: fmt.Sprint(o.NodeID)},
 			remedy.Empty{When: "If no other node uses this volume, and you do not need its data"})
 	}
 	if clusterID != "" && !lineage.IsSameCluster(o.ClusterID, clusterID) {
-		return remedy.With(fmt.Errorf("log directory %s belongs to cluster %s, but this broker belongs to %s: set "+
-			"cluster.id=%[2]s and use only that cluster's directories"+orEmpty, dir, o.ClusterID, clusterID),
-			remedy.Set{When: "To keep the data", Key: "cluster.id", Value: o.ClusterID}, remedy.StartEmpty)
+		return remedy.With(fmt.Errorf("log directory %s belongs to cluster %s, but this broker belongs to %s: "+swapBack+
+			"set cluster.id=%[2]s and use only that cluster's directories"+orEmpty, dir, o.ClusterID, clusterID),
+			swapVolumes("the two clusters"),
+			remedy.Set{When: "If this node's cluster id has changed", Key: "cluster.id", Value: o.ClusterID}, remedy.StartEmpty)
 	}
 	return nil
+}
+
+// swapVolumes comes before the remedies that fit one node to the volume, which would cost another node its own.
+func swapVolumes(whose string) remedy.Advice {
+	return remedy.Advice("If the volumes of " + whose + " are swapped, swap them back, and run docker compose up -d.")
 }

@@ -12,6 +12,7 @@ import (
 	"weir/broker/internal/remote/kafkadata/directory"
 	"weir/controller/raft"
 	"weir/internal/sys/direntry"
+	"weir/internal/sys/workdir"
 	"weir/wal"
 	"weir/wal/vfs"
 )
@@ -41,7 +42,7 @@ func Check(dir string, progress func(done, total int64)) (*Report, error) {
 }
 
 func (r *Report) check(progress func(done, total int64)) error {
-	dir, err := filepath.Abs(r.Directory)
+	dir, err := workdir.Abs(r.Directory)
 	if err != nil {
 		return err
 	}

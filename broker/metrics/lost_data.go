@@ -13,10 +13,10 @@ var weirLostData = []Family{
 			return n
 		})},
 	{"weir_cluster_last_loss_timestamp_seconds", "gauge", "",
-		"When an existing partition last lost records, or the last automatic recovery may have lost some. " +
+		"When an existing partition last lost records, or an automatic recovery may have lost some. " +
 			"Absent without a loss. Every node reports it.",
 		timestamp(func(s *Snapshot) (ms int64) {
-			if r := s.Image.AutomaticRecovery(); r.Partitions > 0 {
+			if r := s.Image.AutomaticRecovery().LastLossy(); r != nil {
 				ms = r.AtMs
 			}
 			for p := range s.Image.Emptied() {

@@ -157,8 +157,7 @@ func (im *Imbalance) Notes(flags string) (notes []string) {
 			im.percent, n, im.OverLimit[0])
 	}
 	for _, id := range im.Unmeasured {
-		add("Automatic moves to broker %d are waiting: it has not reported the space of each log directory. If it runs "+
-			"an earlier version, upgrade it.", id)
+		add("Automatic moves to broker %d are waiting: it has not reported the space of each log directory.", id)
 	}
 	for _, dir := range im.BadDirs {
 		add("Log directory %s. Free some space, or stop the broker, repair the disk and start it again. It may have the only "+

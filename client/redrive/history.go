@@ -73,7 +73,7 @@ func (r *run) loadHistory(ctx context.Context) error {
 			r.identify(name)
 		}
 	}
-	return r.fenceEarlierReleases(ctx)
+	return nil
 }
 
 func (r *run) identify(to string) {
@@ -84,21 +84,6 @@ func (r *run) identify(to string) {
 // groupsOf returns the same group twice if the run has no filter.
 func (r *run) groupsOf(to string) (current, sameFilter string) {
 	return groupOf(&Options{Source: r.Source, To: to}), groupOf(&Options{Source: r.Source, To: to, Where: r.Where})
-}
-
-// fenceEarlierReleases takes over from their runs of this command, whose transactional id is their group id.
-func (r *run) fenceEarlierReleases(ctx context.Context) error {
-	current, sameFilter := r.groupsOf(r.To)
-	for _, id := range r.history.listed {
-		if !r.DryRun && id != r.producer.name && (id == current || id == sameFilter) {
-			p, err := newProducer(ctx, r.client, id)
-			if err != nil {
-				return err
-			}
-			p.kafka.Close()
-		}
-	}
-	return nil
 }
 
 // progressOf returns the progress of a group, which need not exist.

@@ -403,18 +403,6 @@ func TestImportWithoutOriginal(t *testing.T) {
 	b.run(Options{}, "map[orders:1] failed=1 <nil>")
 }
 
-func TestKilledRunOfEarlierRelease(t *testing.T) {
-	b := start(t)
-	b.fill(2, "orders")
-	o := Options{Source: "dead", Where: b.where("@key < 3")}
-	b.storeLegacy("", "@key < 3", pendingFrom(1))
-	p, err := newProducer(t.Context(), b.client, groupOf(&o))
-	b.check(err)
-	defer p.kafka.Close()
-	b.check(p.addProgress(t.Context(), p.name, client.TopicPartition{Topic: "dead"}, 2, []string{""}))
-	b.run(o, "map[orders:1] failed=0 <nil>")
-}
-
 // The console needs a dry run before it can take over.
 func TestDryRunAfterKilledRun(t *testing.T) {
 	b := start(t)
@@ -497,11 +485,6 @@ func TestProgressFormats(t *testing.T) {
 			t.Errorf("%s: %s", c.metadata, got)
 		}
 	}
-	// Earlier releases can continue after a run without a filter.
-	offset, pages := noProgress().after(pending{{To: 3}, {From: 5, To: 9}}, pending{{From: 3, To: 5}}).encode(id)
-	if got := fmt.Sprint(offset, pages); got != "9 [1:AQAAAAAAAAAAAAAAAAAAAAMCBAA]" {
-		t.Error(got)
-	}
 }
 
 // An earlier release has stored this for five records, of which the second has failed.
@@ -556,4 +539,9 @@ func TestSetOperations(t *testing.T) {
 			t.Fatalf("%v and %v at %d", set(a), set(b), i)
 		}
 	}
+}
+
+// encode returns the metadata in version 1, as earlier releases have stored it.
+func (p pending) encode(id kadm.TopicID) (pages []string) {
+	return paginate(version1, appendRanges(id[:], p[:len(p)-1]))
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kversion"
 
 	"weir/client"
+	"weir/internal/sys/steady"
 	"weir/protocol"
 	"weir/protocol/record"
 )
@@ -79,9 +80,7 @@ func retry(ctx context.Context, attempt func(context.Context) error) error {
 		if k, ok := errors.AsType[*kerr.Error](err); err == nil || ok && !k.Retriable && !errors.Is(k, kerr.ConcurrentTransactions) {
 			return err
 		}
-		select {
-		case <-time.After(pause):
-		case <-limited.Done():
+		if steady.Sleep(limited, pause) != nil {
 			return cmp.Or(ctx.Err(), err)
 		}
 	}

@@ -57,8 +57,8 @@ func (p *progress) after(done, failed pending) *progress {
 // All offsets from a group's committed offset on are unsent. The metadata describes the earlier ones.
 // It is the format's version and, in base64, the topic id and:
 //
-//   - in version 1, the failed ranges, which are also the unsent ones. This release appends an empty
-//     range, which earlier releases ignore, to show that the group is not that of a filter.
+//   - in version 1, which only earlier releases write, the failed ranges, which are also the unsent ones.
+//     Since cb38d5a, an empty range follows, to show that the group is not that of a filter.
 //   - in version 2, compressed with zlib: the number of imported digests, the digests, the number of
 //     unsent ranges, these ranges and the failed ranges.
 //
@@ -87,17 +87,12 @@ func groupOfPage(group string, page int) string {
 	return fmt.Sprintf("%s-%d", group, page)
 }
 
-// encode returns the offset to commit and its metadata. It prefers version 1, which earlier releases read.
+// encode returns the offset to commit and its metadata.
 func (p *progress) encode(id kadm.TopicID) (offset int64, pages []string) {
 	if offset = p.unsent.next(); len(p.failed) > 0 {
 		offset = max(offset, p.failed[len(p.failed)-1].To)
 	}
 	unsent := p.unsent.without(pendingFrom(offset))
-	if len(p.imported) == 0 && slices.Equal(unsent, p.failed) {
-		if pages = slices.Concat(unsent, pending{{From: offset, To: offset}}, pendingFrom(offset)).encode(id); len(pages) == 1 {
-			return offset, pages
-		}
-	}
 	data := binary.AppendUvarint(nil, uint64(len(p.imported)))
 	for _, d := range p.imported {
 		data = append(data, d[:]...)
@@ -109,11 +104,6 @@ func (p *progress) encode(id kadm.TopicID) (offset int64, pages []string) {
 		packed = other
 	}
 	return offset, paginate(version2, append(id[:], packed...))
-}
-
-// encode returns the metadata in version 1.
-func (p pending) encode(id kadm.TopicID) (pages []string) {
-	return paginate(version1, appendRanges(id[:], p[:len(p)-1]))
 }
 
 func appendRanges(data []byte, p pending) []byte {

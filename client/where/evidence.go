@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"weir/client/internal/timestamp"
+	"weir/internal/text/timestamp"
 )
 
 // evidence is what the scanned records say about a condition. One record cannot tell a mistaken value from

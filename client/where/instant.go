@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"weir/client/internal/timestamp"
+	"weir/internal/text/timestamp"
 )
 
 // parseEpoch reads seconds, milliseconds, microseconds or nanoseconds since 1970. Their magnitude tells

@@ -4,8 +4,7 @@ import (
 	"strings"
 	"time"
 
-	"weir/client"
-	"weir/client/internal/timestamp"
+	"weir/internal/text/timestamp"
 )
 
 // kind is the type of an operand, or a set of types.
@@ -79,7 +78,7 @@ func (o *operand) parseValue(now time.Time) {
 		o.time.Time, _ = parseEpoch(o.text)
 	default:
 		var isTime bool
-		switch o.time.Time, isTime = client.ParseTime(o.text, now); {
+		switch o.time.Time, isTime = timestamp.ParseTyped(o.text, now); {
 		case isTime && o.kind&aTime == 0:
 			o.kind = aDuration
 		case !isTime && o.kind == aTimestamp:

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"weir/broker/brokertest"
-	"weir/client"
 )
 
 // closedPort is an address where nothing listens. Unlike a port that was free a moment ago, no
@@ -26,23 +25,11 @@ func TestSeveralAddresses(t *testing.T) {
 			t.Errorf("weir %s: exit code %d\n%s%s", line, code, out.String(), errs.String())
 		}
 	}
-	consoles, _, err := findConsoles(t.Context(), client.Source{Server: both})
-	if err != nil || len(consoles) != 1 || consoles[0] != "127.0.0.1:8092" {
-		t.Errorf("got the consoles %q, %v", consoles, err)
-	}
-}
-
-// An address of a console needs no scheme.
-func TestConsoleWithoutScheme(t *testing.T) {
-	err := traceAll(t.Context(), process{out: &bytes.Buffer{}}, []string{closedPort}, "", "", "")
-	if err == nil || !strings.Contains(err.Error(), "connection refused") {
-		t.Errorf("got the error %v", err)
-	}
 }
 
 func TestPeriod(t *testing.T) {
 	for text, want := range map[string]time.Duration{
-		"10m": 10 * time.Minute, "1d": 24 * time.Hour, "2d12h": 60 * time.Hour, "0": 0, "d": -1, "": -1, "1day": -1,
+		"10m": 10 * time.Minute, "1d": 24 * time.Hour, "2d12h": 60 * time.Hour, "0": 0, "d": -1, "": -1, "1day": 24 * time.Hour, "1month": -1,
 		"-1d": -1,
 	} {
 		var p period

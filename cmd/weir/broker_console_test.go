@@ -17,6 +17,7 @@ import (
 
 	"weir/broker/brokertest"
 	"weir/cmd/weir/internal/services"
+	"weir/cmd/weir/internal/trace"
 	"weir/config"
 	"weir/security/securitytest"
 )
@@ -230,7 +231,7 @@ func TestConsoleCertificate(t *testing.T) {
 		}
 	}
 	// weir trace logs in the same way
-	for name, want := range map[string]string{"admin": "", "foreign": "the certificate in "} {
+	for name, want := range map[string]string{"admin": "not to another", "foreign": "the certificate in "} {
 		cert, key := adminCert, adminKey
 		if name == "foreign" {
 			cert = foreignCert
@@ -244,9 +245,9 @@ func TestConsoleCertificate(t *testing.T) {
 		if err := os.WriteFile(file, []byte("ssl.keystore.type=PEM\nssl.keystore.location="+store), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		jar, _ := cookiejar.New(nil)
-		err := webLogin(t.Context(), &http.Client{Jar: jar}, server, file)
-		if (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
+		// The cluster id ends a trace that has logged in.
+		err := trace.Run(t.Context(), trace.Options{Consoles: []string{server}, ClusterID: "another", File: file}, io.Discard, io.Discard)
+		if !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}

@@ -150,7 +150,7 @@ func TestCheckListsKeptData(t *testing.T) {
 	b.must(os.Rename(newer[0], filepath.Join(backup, filepath.Base(newer[0]))))
 	b.must(os.RemoveAll(b.dir))
 	b.must(os.Rename(backup, b.dir))
-	b.must(b.cfg.RecoverWith(t.Context(), broker.RecoveryOptions{Restore: true}, func(broker.Recovery) error { return nil }))
+	b.must(b.cfg.Recover(t.Context(), broker.RecoveryOptions{Restore: true}, func(broker.Recovery) error { return nil }))
 	wantCheck(t, append(b.tiered, b.dir), 0, "abandoned objects, unknown size (the partition's leader has not marked")
 	b.upload("t")
 

@@ -14,7 +14,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"weir/broker"
 	"weir/client"
 	"weir/client/rebalance"
 	"weir/cmd/weir/internal/commands"
@@ -50,7 +49,7 @@ in sync, and otherwise with 1 and the reason.`,
 				return err
 			}
 			server := settings["bootstrap.servers"]
-			read := func(ctx context.Context) (*broker.ClusterStatus, error) {
+			read := func(ctx context.Context) (*status.Cluster, error) {
 				ctx, cancel := context.WithTimeout(ctx, time.Duration(limit))
 				defer cancel()
 				s, err := readStatus(ctx, maps.Clone(settings))
@@ -61,7 +60,7 @@ in sync, and otherwise with 1 and the reason.`,
 			}
 			ctx, cancel := context.WithTimeout(context.Background(), time.Duration(max(wait, 0)+limit))
 			defer cancel()
-			var s *broker.ClusterStatus
+			var s *status.Cluster
 			if c.Flags().Changed("wait") {
 				s, err = awaitInSync(ctx, time.Duration(wait), read)
 			} else {
@@ -78,7 +77,7 @@ in sync, and otherwise with 1 and the reason.`,
 				e := json.NewEncoder(p.out)
 				e.SetIndent("", "  ")
 				return e.Encode(struct {
-					*broker.ClusterStatus
+					*status.Cluster
 					Balance *rebalance.Imbalance `json:"balance"`
 				}{s, imbalance})
 			}
@@ -97,7 +96,7 @@ in sync, and otherwise with 1 and the reason.`,
 
 // readStatus reads the status of a cluster from the first of the bootstrap servers that responds with
 // current and complete counts. Each of them gets an equal part of the time.
-func readStatus(ctx context.Context, settings client.Properties) (last *broker.ClusterStatus, err error) {
+func readStatus(ctx context.Context, settings client.Properties) (last *status.Cluster, err error) {
 	all := strings.Split(settings["bootstrap.servers"], ",")
 	for i, server := range all {
 		limited := ctx
@@ -107,7 +106,7 @@ func readStatus(ctx context.Context, settings client.Properties) (last *broker.C
 			defer cancel()
 		}
 		settings["bootstrap.servers"] = strings.TrimSpace(server)
-		var s *broker.ClusterStatus
+		var s *status.Cluster
 		if s, err = readStatusFrom(limited, settings); err != nil {
 			continue
 		}
@@ -136,23 +135,23 @@ func readStatus(ctx context.Context, settings client.Properties) (last *broker.C
 
 // readStatusFrom reads the status of a cluster from a broker. The client's settings say how to
 // connect.
-func readStatusFrom(ctx context.Context, settings client.Properties) (*broker.ClusterStatus, error) {
+func readStatusFrom(ctx context.Context, settings client.Properties) (*status.Cluster, error) {
 	if len(settings) == 1 { // only the address
-		return broker.ReadClusterStatus(ctx, settings["bootstrap.servers"])
+		return status.Read(ctx, settings["bootstrap.servers"])
 	}
 	c, err := client.New(settings, "weir", io.Discard)
 	if err != nil {
 		return nil, err
 	}
 	defer c.Close()
-	return broker.ReadClusterStatusFrom(ctx, c.Client.SeedBrokers()[0])
+	return status.ReadFrom(ctx, c.Client.SeedBrokers()[0])
 }
 
 // printStatus prints a table of the nodes, the brokers that partitions lack, and a table of these
 // partitions if there are only a few. If partitions have no leader, it prints what they
 // wait for. If the cluster has the features of an older version, it prints the command that
 // raises them.
-func printStatus(out io.Writer, s *broker.ClusterStatus, server string) error {
+func printStatus(out io.Writer, s *status.Cluster, server string) error {
 	leader := fmt.Sprintf("controller %d, term %d, %d entries", s.Leader, s.Term, s.Committed)
 	if s.Leader < 0 {
 		leader = "no controller"

@@ -103,7 +103,7 @@ func runRecover(p process, f recoverFlags) error {
 		return err
 	}
 	var done broker.Recovery
-	err = cfg.RecoverWith(context.Background(), f.options, func(r broker.Recovery) error {
+	err = cfg.Recover(context.Background(), f.options, func(r broker.Recovery) error {
 		done = r
 		printRecovery(p.out, r)
 		question := "Do you accept these losses?"
@@ -140,10 +140,8 @@ Surviving nodes: %s. Node %d has the most complete metadata (%d entries). Node %
 survived, let it take part and run the command again.
 `, ids(r.Lost))
 	}
-	if len(r.Outdated) > 0 {
-		fmt.Fprintf(out, `Nodes %s run an earlier version, so groups can skip new records and transactions can hang. To prevent
-that, upgrade those nodes and run the command again.
-`, ids(r.Outdated))
+	if len(r.Histories) > 0 {
+		fmt.Fprintf(out, "\nThe nodes have different histories:\n  - %s\n", strings.Join(r.Histories, "\n  - "))
 	}
 	fmt.Fprint(out, `
 What can be lost:

@@ -24,7 +24,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/broker"
+	"weir/internal/report/status"
 	"weir/internal/testkit/testport"
 	"weir/internal/testkit/testwait"
 	"weir/internal/testkit/workload"
@@ -500,7 +500,7 @@ func TestClusterStatus(t *testing.T) {
 		t.Errorf("exit %d: %s", code, errs)
 	}
 	code, out, _ = output(nil, "cluster", "status", "--json", "--bootstrap-server", nodes[1].addr)
-	var s broker.ClusterStatus
+	var s status.Cluster
 	err := json.Unmarshal([]byte(out), &s)
 	if err != nil || code != 0 || s.Leader != 1 && s.Leader != 2 || len(s.Members) != 3 || len(s.Troubled) != 3 {
 		t.Errorf("exit %d, %v: %s", code, err, out)
@@ -514,7 +514,7 @@ func TestClusterStatus(t *testing.T) {
 // After an upgrade, the status has the command that raises the features.
 func TestStatusOfOldFeatures(t *testing.T) {
 	var out strings.Builder
-	s := &broker.ClusterStatus{Unused: []string{"share.version", "streams.version"}}
+	s := &status.Cluster{Unused: []string{"share.version", "streams.version"}}
 	if err := printStatus(&out, s, "kafka:9093"); err != nil {
 		t.Fatal(err)
 	}

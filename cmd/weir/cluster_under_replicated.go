@@ -6,7 +6,6 @@ import (
 	"maps"
 	"slices"
 
-	"weir/broker"
 	"weir/internal/report/status"
 )
 
@@ -16,7 +15,7 @@ const maxTroubledRows = 20
 
 // printLacks prints a line for each broker with replicas that are out of sync, such as "672
 // under-replicated partitions: broker 3 is offline".
-func printLacks(out io.Writer, s *broker.ClusterStatus) {
+func printLacks(out io.Writer, s *status.Cluster) {
 	lacking := status.Trouble(s).OutOfSync
 	if len(lacking) > 0 {
 		fmt.Fprintln(out)

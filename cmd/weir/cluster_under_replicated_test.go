@@ -6,7 +6,6 @@ import (
 	"strings"
 	"testing"
 
-	"weir/broker"
 	"weir/internal/report/status"
 )
 
@@ -15,7 +14,7 @@ func TestStatusWithoutABroker(t *testing.T) {
 	for partitions, isListed := range map[int]bool{2: true, 672: false} {
 		rows := strings.Repeat(`{"topic":"orders","leader":1,"replicas":[1,2,3],"isr":[2,1]},`, partitions-1)
 		text := fmt.Sprintf(`{"underReplicated":[%s{"topic":"orders","leader":2,"replicas":[3,2,4],"isr":[2]}]}`, rows)
-		s := &broker.ClusterStatus{Members: []status.Member{{ID: 3, Broker: status.Fenced}, {ID: 4, Broker: status.Alive}}}
+		s := &status.Cluster{Members: []status.Member{{ID: 3, Broker: status.Fenced}, {ID: 4, Broker: status.Alive}}}
 		if err := json.Unmarshal([]byte(text), s); err != nil {
 			t.Fatal(err)
 		}

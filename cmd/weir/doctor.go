@@ -1,25 +1,15 @@
 package main
 
 import (
-	"bufio"
-	"cmp"
 	"context"
-	"errors"
-	"fmt"
 	"os"
 	"os/signal"
-	"slices"
-	"strings"
 	"syscall"
 	"time"
 
 	"github.com/spf13/cobra"
 
-	"weir/client"
-	"weir/cmd/weir/internal/commands"
-	"weir/cmd/weir/internal/doctor"
-	"weir/internal/text/cmdline"
-	"weir/security/connect"
+	"weir/cmd/weir/internal/doctorrun"
 )
 
 func doctorCommand(p process) *cobra.Command {
@@ -49,29 +39,9 @@ such as a consumer that skips records. They never affect the exit code.`,
 			if len(args) > 0 {
 				from.Server = args[0]
 			}
-			settings, err := from.Load()
-			if err != nil {
-				return err
-			}
-			var addresses []doctor.Address
-			servers := strings.Join(client.SplitServers(settings["bootstrap.servers"]), ",")
-			for text := range strings.SplitSeq(servers, ",") { // an empty list is an invalid address
-				address, err := doctor.ParseAddress(text)
-				if err != nil {
-					return err
-				}
-				addresses = append(addresses, address)
-			}
-			client, err := doctor.NewClient(connect.Properties(settings).Lookup)
-			if err != nil {
-				return fmt.Errorf("%s: %w", from.File, err)
-			}
-			if err := doctor.CheckRelease(release); err != nil {
-				return err
-			}
-			client.Topic = topic
-			client.Release = release
-			return examine(p, client, settings, from.File, addresses, time.Duration(limit), asJSON)
+			ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+			defer stop()
+			return doctorrun.Run(ctx, doctorrun.Options{From: from, Topic: topic, Release: release, Timeout: time.Duration(limit), JSON: asJSON}, p.out)
 		},
 	}
 	f.add(c.Flags(), defaultServer,
@@ -82,64 +52,4 @@ such as a consumer that skips records. They never affect the exit code.`,
 	c.Flags().BoolVar(&asJSON, "json", false, "print JSON")
 	c.Flags().Var(&limit, "timeout", "fail a step after this `duration`")
 	return c
-}
-
-// examine reports what a client finds that tries the bootstrap servers in turn. Like the client, it
-// goes on with the first server that answers.
-func examine(
-	p process, client doctor.Client, settings map[string]string, file string, servers []doctor.Address, limit time.Duration,
-	asJSON bool,
-) error {
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	defer stop()
-	out := bufio.NewWriter(p.out) // keeps the first error
-	var problems []doctor.Problem
-	var contacts []doctor.Contact
-	var reached string // the bootstrap server, if it has led to a broker
-	var facts doctor.Facts
-	for _, server := range servers {
-		facts = doctor.Examine(ctx, doctor.Network{}, client, server, limit, func(c *doctor.Contact) {
-			contacts = append(contacts, *c)
-			if ctx.Err() == nil && !asJSON {
-				doctor.PrintContact(out, c)
-				_ = out.Flush() // the last Flush returns the error
-			}
-		})
-		if ctx.Err() != nil {
-			return errors.New("interrupted")
-		}
-		facts.Target = commands.Options{Server: server.String(), Config: file}.Target()
-		found := doctor.Diagnose(&facts)
-		if facts.Bootstrap.Failed == doctor.Done {
-			problems = found
-			if slices.ContainsFunc(facts.Brokers, func(c doctor.Contact) bool { return c.Failed == doctor.Done }) {
-				reached = server.String()
-			}
-			break
-		}
-		problems = append(problems, found...)
-	}
-	var report *findingsReport
-	cluster := cmdline.Target{Server: reached, Config: file}
-	if reached != "" && out.Flush() == nil {
-		report = new(readFindings(ctx, settings, reached, client.Topic, limit))
-		report.addOffline(&facts)
-		problems = append(doctor.Diagnose(&facts), report.damage...)
-		for i := range problems {
-			problems[i].Change = cluster.Complete(problems[i].Change)
-		}
-	}
-	var err error
-	if asJSON {
-		err = printDoctorJSON(out, contacts, problems, report, client.Topic)
-	} else if doctor.PrintProblems(out, problems); report != nil {
-		report.print(out, client.Topic, cluster)
-	}
-	if err := cmp.Or(err, out.Flush()); err != nil {
-		return fmt.Errorf("cannot write the report (problems found: %d): %w", len(problems), err)
-	}
-	if len(problems) > 0 {
-		return fmt.Errorf("problems found: %d", len(problems))
-	}
-	return nil
 }

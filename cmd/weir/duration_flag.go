@@ -2,11 +2,9 @@ package main
 
 import (
 	"errors"
-	"strconv"
 	"time"
 
-	"weir/client"
-	"weir/config"
+	"weir/internal/text/timestamp"
 )
 
 // period is a duration flag that also accepts days, such as 1d or 1d12h. It implements pflag.Value.
@@ -14,9 +12,12 @@ type period time.Duration
 
 // Set implements pflag.Value.
 func (p *period) Set(text string) error {
-	d, err := config.ParsePeriod(text)
+	d, ok := timestamp.ParseDuration(text)
+	if !ok {
+		return errors.New("want a duration such as 10m, 12h or 2d")
+	}
 	*p = period(d)
-	return err
+	return nil
 }
 
 // String implements pflag.Value.
@@ -31,11 +32,7 @@ type since struct{ time.Time }
 
 // Set implements pflag.Value. Without a zone, a time is in this machine's.
 func (s *since) Set(text string) error {
-	t, ok := client.ParseTime(text, time.Now())
-	// Shorter numbers may be seconds, or durations without a unit.
-	if ms, err := strconv.ParseInt(text, 10, 64); err == nil && ms >= 1e11 && ms < 1e13 {
-		t, ok = time.UnixMilli(ms), true
-	}
+	t, ok := timestamp.ParseTyped(text, time.Now())
 	if !ok {
 		return errors.New("must be a duration such as 10m or 2d, or a time such as 14:30 or 2026-01-31T12:00")
 	}

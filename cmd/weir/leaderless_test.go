@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"weir/broker"
+	"weir/internal/report/status"
 )
 
 // The status of a cluster whose partitions have no leader names the command that elects one.
@@ -14,7 +14,7 @@ func TestStatusNamesTheElection(t *testing.T) {
 	const command = "weir kafka-leader-election --bootstrap-server host:9092 --election-type unclean"
 	for _, leader := range []int32{-1, 2} {
 		var out strings.Builder
-		s := &broker.ClusterStatus{}
+		s := &status.Cluster{}
 		text := fmt.Sprintf(`{"underReplicated":[{"topic":"orders","leader":%d,"replicas":[1,2]}]}`, leader)
 		if err := json.Unmarshal([]byte(text), s); err != nil {
 			t.Fatal(err)

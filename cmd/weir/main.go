@@ -3,6 +3,9 @@
 
 // Command weir runs a Kafka-compatible broker or a proxy for Kafka clusters. main.go defines the
 // command line; each command has a file of its own.
+//
+// This directory has flags, help and signals. The work of a command belongs in a package below
+// cmd/weir/internal. Both may import every layer.
 package main
 
 import (
@@ -93,7 +96,7 @@ func rootCommand(p process) *cobra.Command {
 	root.SetOut(p.out)
 	root.SetErr(p.err)
 	brokerFlags(root, p)
-	root.AddCommand(adoptCommand(p), kafkaDataCommand(p), checkCommand(p), zooKeeperStandInCommand(p))
+	root.AddCommand(kafkaDataCommand(p), checkCommand(p), zooKeeperStandInCommand(p))
 	root.AddCommand(brokerCommand(p), branchCommand(p), clusterCommand(p), consoleCommand(p), traceCommand(p),
 		exportCommand(p), doctorCommand(p),
 		proxyCommand(p), registryCommand(p), restCommand(p), replayCommand(p),

@@ -293,7 +293,8 @@ func TestSwitchFails(t *testing.T) {
 	refuses("SASL_AUTHENTICATION_FAILED", "refused")
 	refuses("different standbys", "shop", "accepted")
 
-	if out, code := g.switchTo("accepted"); code != 0 || out != "accepted: clients now use "+secured.Addr()+"\n" {
+	refuses("no records of 1 topic (orders)", "accepted")
+	if out, code := g.switchTo("accepted", "--now"); code != 0 || out != "accepted: clients now use "+secured.Addr()+"\n" {
 		t.Errorf("exit code %d:\n%s", code, out)
 	}
 

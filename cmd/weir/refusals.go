@@ -76,7 +76,7 @@ func remediesOf(err error, dirs []string) []remedy.Remedy {
 	switch {
 	case wentBack && says("tiered storage"): // an empty node would find the same objects
 		return []remedy.Remedy{keep}
-	case wentBack, errors.Is(err, raft.ErrCorrupt), isRejected && says("recovered without this node"):
+	case wentBack, errors.Is(err, raft.ErrCorrupt):
 		return []remedy.Remedy{keep, remedy.StartEmpty}
 	case isRejected && says("different recoveries"):
 		return []remedy.Remedy{keep, remedy.Empty{When: "If the other voters have elected a controller, and you do not need this node's data"}}

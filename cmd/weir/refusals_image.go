@@ -6,7 +6,6 @@ import (
 	"io"
 	"log/slog"
 	"net"
-	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -15,6 +14,7 @@ import (
 	"weir/cmd/weir/internal/container"
 	"weir/config"
 	"weir/controller/raft"
+	"weir/internal/sys/workdir"
 	"weir/internal/text/remedy"
 )
 
@@ -33,7 +33,7 @@ func instructionsFor(err error, s *config.Static, environ []string) string {
 	r := container.Refusal{Message: err.Error(), Environ: environ, Settings: s}
 	if s != nil {
 		for _, dir := range append(s.LogDirs(), s.MetadataLogDir()) {
-			if dir, err := filepath.Abs(dir); err == nil && !slices.Contains(r.Dirs, dir) {
+			if dir, err := workdir.Abs(dir); err == nil && !slices.Contains(r.Dirs, dir) {
 				r.Dirs = append(r.Dirs, dir)
 			}
 		}

@@ -120,33 +120,45 @@ func TestRemediesOfRefusals(t *testing.T) {
 	}
 }
 
-func TestRemediesOfOmittedVoters(t *testing.T) {
-	var nodes []*refusedNode
-	var voters []string
+// newVoters returns three stopped nodes, and the items of their controller.quorum.voters.
+func newVoters(t *testing.T) (nodes []*refusedNode, voters []string) {
 	for id := 1; id <= 3; id++ {
 		n, address := newRefusedNode(t), testport.FreeAddress(t)
 		n.set(fmt.Sprint("node.id=", id), "process.roles=broker,controller", "controller.listener.names=CONTROLLER",
 			"controlled.shutdown.enable=false", "listeners=PLAINTEXT://127.0.0.1:0,CONTROLLER://"+address)
 		nodes, voters = append(nodes, n), append(voters, fmt.Sprint(id, "@", address))
 	}
-	first, stored := nodes[0], strings.Join(voters, ",")
-	runAll := func() {
-		var started sync.WaitGroup
-		brokers, errs := make([]*broker.Broker, 3), make([]error, 3)
-		for i, n := range nodes {
-			started.Go(func() { brokers[i], errs[i] = n.start() })
-		}
-		started.Wait()
+	for _, n := range nodes {
+		n.set("controller.quorum.voters=" + strings.Join(voters, ","))
+	}
+	return nodes, voters
+}
+
+// whileRunning starts nodes together, and stops them after use has returned. It gets the first one's address.
+func whileRunning(nodes []*refusedNode, use func(address string)) {
+	var started sync.WaitGroup
+	brokers, errs := make([]*broker.Broker, len(nodes)), make([]error, len(nodes))
+	for i, n := range nodes {
+		started.Go(func() { brokers[i], errs[i] = n.start() })
+	}
+	started.Wait()
+	defer func() {
 		for _, b := range brokers {
 			if b != nil {
 				errs = append(errs, b.Close())
 			}
 		}
-		first.must(errors.Join(errs...))
+		nodes[0].must(errors.Join(errs...))
+	}()
+	if errors.Join(errs...) == nil {
+		use(brokers[0].Addr())
 	}
-	for _, n := range nodes {
-		n.set("controller.quorum.voters=" + stored)
-	}
+}
+
+func TestRemediesOfOmittedVoters(t *testing.T) {
+	nodes, voters := newVoters(t)
+	first, stored := nodes[0], strings.Join(voters, ",")
+	runAll := func() { whileRunning(nodes, func(string) {}) }
 	runAll()
 	if log := first.log.String(); strings.Contains(log, "stored=") {
 		t.Fatalf("an unchanged list is reported:\n%s", log)

@@ -17,7 +17,6 @@ import (
 	"weir/cmd/weir/internal/doctor"
 	"weir/cmd/weir/internal/tools"
 	"weir/internal/net/zookeeper"
-	"weir/internal/report/status"
 	"weir/internal/testkit/testport"
 	"weir/internal/testkit/testwait"
 )
@@ -37,8 +36,8 @@ func TestBrokerWithStandIn(t *testing.T) {
 	defer c.Close()
 
 	testwait.Condition(t, "the doctor reports that the broker is alone", func() bool {
-		found := damageOf(must(status.ReadSurvey(ctx, c.SeedBrokers()[0])), "")
-		return len(found) == 1 && found[0].Cause == doctor.ClusterSplit && strings.Contains(found[0].What, "stand-in")
+		_, out, _ := output(nil, "doctor", "--json", "--timeout", "1m", inner)
+		return strings.Count(out, `"cause"`) == 1 && strings.Contains(out, string(doctor.ClusterSplit)) && strings.Contains(out, "stand-in")
 	})
 
 	quiet := tools.Streams{Err: io.Discard}

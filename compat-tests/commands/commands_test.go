@@ -39,7 +39,7 @@ func beside(t *testing.T, scenarios string, config compat.ClusterConfig) {
 		t.Fatal(err)
 	}
 	c := compat.StartCluster(t, config)
-	args := []string{"test", "./tools", "-count=1", "-v", "-timeout", "45m", "-run", "TestBesideKafka/(" + cmp.Or(os.Getenv("WEIR_COMPAT_COMMANDS"), ".") + ")",
+	args := []string{"test", "./cmd/weir/internal/tools", "-count=1", "-v", "-timeout", "45m", "-run", "TestBesideKafka/(" + cmp.Or(os.Getenv("WEIR_COMPAT_COMMANDS"), ".") + ")",
 		"-args", "-broker", c[0].Addr, "-controller", c[0].Controller(), "-scenarios", scenarios}
 	if c[0].IsKafka() {
 		args = append(args, "-kafka")

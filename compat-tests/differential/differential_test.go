@@ -92,7 +92,7 @@ func TestRequests(t *testing.T) {
 
 // allScripts returns the cases for the versions of Kafka 4.4.
 func allScripts() []script {
-	return slices.Concat(metadataScripts, topicScripts, configScripts, produceScripts, fetchScripts, groupScripts, memberScripts, consumerScripts, shareScripts, releasedScripts, shareStateScripts, streamsScripts, telemetryScripts, txnScripts, txnClientScripts, mutationScripts, quotaScripts, adminScripts, timeoutScripts)
+	return slices.Concat(metadataScripts, topicScripts, configScripts, produceScripts, fetchScripts, groupScripts, memberScripts, consumerScripts, shareScripts, releasedScripts, shareStateScripts, streamsScripts, telemetryScripts, txnScripts, txnClientScripts, mutationScripts, quotaScripts, adminScripts, timeoutScripts, groupTypeScripts())
 }
 
 // play runs a case against a broker.

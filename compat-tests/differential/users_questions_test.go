@@ -16,7 +16,7 @@ import (
 
 // questionsFile lists what Kafka asks its authorizer for each API key. A test of broker/internal/request/api
 // compares it with the table of permissions there.
-const questionsFile = "broker/api/testdata/kafka_permissions.txt"
+const questionsFile = "broker/internal/request/api/testdata/kafka_permissions.txt"
 
 var rewrite = flag.Bool("rewrite", false, "write "+questionsFile)
 

@@ -11,6 +11,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -33,8 +34,10 @@ func TestKilledUnderLoad(t *testing.T) {
 	l := x.fillAndKill(c, 200e6)
 	before := x.checksums(c)
 
+	checkEarlyReads := x.readEarly()
 	c = c.StartAsWeir(t)
 	got := x.describeSettled()
+	checkEarlyReads()
 	x.checkLoad(l)
 	x.checkGroupGoesOn()
 	c[0].Stop(t)
@@ -63,9 +66,11 @@ func TestKilledClusterRoundTrip(t *testing.T) {
 	l := x.fillAndKill(c, 40e6)
 	before := x.checksums(c)
 
+	checkEarlyReads := x.readEarly()
 	c = c.StartAsWeir(t)
 	x.awaitInSync()
 	inWeir := x.describeSettled()
+	checkEarlyReads()
 	x.checkLoad(l)
 	x.checkGroupGoesOn()
 	x.stopAll(c)
@@ -212,6 +217,29 @@ func (x bed) checkLoad(l *load) {
 	x.check(err)
 	if o, _ := offsets.Lookup("plain", 0); o.At < l.offset {
 		x.Errorf("the group has the offset %d, and had committed %d", o.At, l.offset)
+	}
+}
+
+// readEarly starts a read_committed consumer that is waiting when the brokers start. check ends it, and must be called once
+// all transactions have ended. The consumer must have got only records that were committed in the end.
+func (x bed) readEarly() (check func()) {
+	const retry = 10 * time.Millisecond
+	c := x.connect(kgo.ConsumeTopics("transactions"), kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.MetadataMinAge(retry),
+		kgo.RetryBackoffFn(func(int) time.Duration { return retry }))
+	ctx, stop := context.WithCancel(x.Context())
+	var lines []string
+	var reading sync.WaitGroup
+	reading.Go(func() {
+		for ctx.Err() == nil {
+			c.PollFetches(ctx).EachRecord(func(r *kgo.Record) { lines = append(lines, describeRecord(r)) })
+		}
+	})
+	return func() {
+		x.Helper()
+		stop()
+		reading.Wait()
+		c.Close()
+		x.checkAmong("records that were read at the start", lines, x.records(kgo.ReadCommitted(), "transactions"))
 	}
 }
 

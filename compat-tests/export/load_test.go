@@ -10,6 +10,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kversion"
+
+	"weir/internal/testkit/testseed"
 )
 
 // load is the work of clients that go on until their brokers are killed.
@@ -39,8 +42,11 @@ func (x bed) killUnderLoad(bytes int, kill func()) *load {
 	for i, codec := range []kgo.CompressionCodec{kgo.Lz4Compression(), kgo.NoCompression()} {
 		l.run(func(c *kgo.Client) { l.writeRecords(c, byte(i)) }, kgo.ProducerBatchCompression(codec))
 	}
-	for _, id := range payers {
-		l.run(l.writeTransactions, kgo.TransactionalID(id), kgo.TransactionTimeout(10*time.Minute))
+	for i, id := range payers {
+		versions := []*kversion.Versions{kversion.Stable(), kversion.V3_8_0()}[i%2] // of transaction version 2 and 1
+		random := rand.New(rand.NewPCG(testseed.Get(x.T), uint64(i)))
+		l.run(func(c *kgo.Client) { l.writeTransactions(c, random) },
+			kgo.TransactionalID(id), kgo.TransactionTimeout(10*time.Minute), kgo.MaxVersions(versions))
 	}
 	l.run(l.commitOffsets)
 	for ctx.Err() == nil && !l.hasWritten(bytes) {
@@ -109,11 +115,11 @@ func (l *load) writeRecords(c *kgo.Client, seed byte) {
 }
 
 // writeTransactions commits two of three transactions. Each has a record in every partition.
-func (l *load) writeTransactions(c *kgo.Client) {
+func (l *load) writeTransactions(c *kgo.Client, random *rand.Rand) {
 	id, _ := c.OptValue(kgo.TransactionalID).(string)
 	for n := 0; c.BeginTransaction() == nil; n++ {
 		end, text := kgo.TryCommit, fmt.Sprintf("commit %s %d", id, n)
-		if n%3 == 0 {
+		if random.IntN(3) == 0 {
 			end, text = kgo.TryAbort, fmt.Sprintf("abort %s %d", id, n)
 		}
 		var all []*kgo.Record

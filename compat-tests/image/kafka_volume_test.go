@@ -121,7 +121,7 @@ func copySample(to io.Writer) error {
 	if err != nil {
 		return err
 	}
-	f, err := os.Open(filepath.Join(root, "broker", "kafkadata", "kafkadatatest", "testdata", "samples.tar.zst"))
+	f, err := os.Open(filepath.Join(root, "broker/internal/remote/kafkadata/kafkadatatest/testdata/samples.tar.zst"))
 	if err != nil {
 		return err
 	}

@@ -24,7 +24,7 @@ func dist(t *testing.T, version string, others ...string) string {
 	}
 	out := t.TempDir()
 	platforms := strings.Join(append(others, runtime.GOOS+"/"+runtime.GOARCH), ",")
-	run(t, root, nil, "go", "run", "./internal/dist", "-out", out, "-platforms", platforms, "-version", version)
+	run(t, root, nil, "go", "run", "./internal/repo/dist", "-out", out, "-platforms", platforms, "-version", version)
 	return out
 }
 

@@ -65,7 +65,7 @@ func TestRelease(t *testing.T) {
 		}
 	}
 	// Other strings can be stored, such as the prefix of a remote log's keys.
-	if diff := run(t, owner, nil, "git", "diff", "main", "v1.2.3", "--", "broker/tier/objects.go"); strings.Contains(diff, "\n+\treturn") {
+	if diff := run(t, owner, nil, "git", "diff", "main", "v1.2.3", "--", "broker/internal/remote/tier/objects.go"); strings.Contains(diff, "\n+\treturn") {
 		t.Errorf("the release changes more than imports:\n%s", diff)
 	}
 

@@ -9,12 +9,12 @@ import org.apache.kafka.coordinator.group.generated.*;
 import org.apache.kafka.server.common.ApiMessageAndVersion;
 
 /**
- * Prints records of __consumer_offsets as Kafka writes them, for coordinator/group/records_test.go.
+ * Prints records of __consumer_offsets as Kafka writes them, for broker/internal/coordinator/group/records_test.go.
  * Usage, in this folder:
  *
  * <pre>
  * java -cp "$(./kafka.sh jars 4.4.0)/*" GroupRecords.java \
- *     > ../../coordinator/group/testdata/records/kafka-4.4.0.txt
+ *     > ../../broker/internal/coordinator/group/testdata/records/kafka-4.4.0.txt
  * </pre>
  */
 public class GroupRecords {

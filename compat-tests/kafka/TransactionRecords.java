@@ -12,12 +12,12 @@ import org.apache.kafka.coordinator.transaction.generated.TransactionLogValue;
 import org.apache.kafka.server.common.TransactionVersion;
 
 /**
- * Prints records of __transaction_state as Kafka writes them, for coordinator/txn/records_test.go.
+ * Prints records of __transaction_state as Kafka writes them, for broker/internal/coordinator/txn/records_test.go.
  * Usage, in this folder:
  *
  * <pre>
  * java -cp "$(./kafka.sh jars 4.4.0)/*" TransactionRecords.java \
- *     > ../../coordinator/txn/testdata/records/kafka-4.4.0.txt
+ *     > ../../broker/internal/coordinator/txn/testdata/records/kafka-4.4.0.txt
  * </pre>
  */
 public class TransactionRecords {

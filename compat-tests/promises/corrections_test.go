@@ -12,18 +12,11 @@ import (
 func TestMain(m *testing.M) { compat.Main(m) }
 
 // release is the commit whose behavior the working tree must keep.
-const release = "cb38d5a"
+const release = "994f6ac"
 
 // corrections has the differences that correct a wrong result of the release, as a failure names them.
 // Each value quotes at least three words of the entry in docs/upgrading.md.
-var corrections = map[string]string{
-	"TestReleasedTests/go: TestFailureShowsFindings":                                    summaryHeading,
-	"TestReleasedTests/node: a process that fails prints the findings":                  summaryHeading,
-	"TestReleasedTests/python: tests/test_findings.py::test_failed_test_shows_findings": summaryHeading,
-	"TestReleasedTests/rust: a_failed_test_shows_the_findings":                          summaryHeading,
-}
-
-const summaryHeading = `under the heading "summary of the Kafka broker"`
+var corrections = map[string]string{}
 
 const heading = "## From " + release + " or older"
 

@@ -1,17 +1,16 @@
 // Package promises checks that programs written against the last release keep working. It contains
 // only tests.
 //
-// TestReleasedTests runs the release's own tests of brokertest and of the five test packages against
-// the working tree. TestTranscripts runs the scripts in testdata with the release's binary and with
-// today's, and compares exit codes, HTTP statuses and standard output.
+// TestTranscripts runs the scripts in testdata with the release's binary and with today's, and
+// compares exit codes, HTTP statuses and standard output.
 //
 // A difference is a bug, unless the release's result was wrong. In that case, describe the change in
-// docs/upgrading.md, and add it to corrections_test.go. If a released test no longer compiles because a
-// name that is not promised has changed, adapt it in testdata/released.patch.
+// docs/upgrading.md, and add it to corrections_test.go.
 //
 // # Scripts
 //
 // Each line of a script is a step: a Bash command that can use the functions of testdata/prelude.sh.
+// A step uses only what the release's manual shows, or what it promises by naming Kafka's tools and Confluent's APIs.
 // The steps of a script share one shell and one directory. Marks before a command say what to expect:
 //
 //	!  the step fails; without this mark it must succeed

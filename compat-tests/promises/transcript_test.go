@@ -3,8 +3,10 @@ package promises
 import (
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -104,17 +106,41 @@ func TestTranscripts(t *testing.T) {
 	}
 }
 
+// commandsOf returns a command and all below it, as the shell completion of a binary offers them. Unlike other
+// candidates, such as topics, they have a description. Hidden commands are missing.
+func commandsOf(t *testing.T, binary string, path ...string) []string {
+	t.Helper()
+	complete := exec.CommandContext(t.Context(), binary, slices.Concat([]string{"__complete"}, path, []string{""})...)
+	// Some commands complete the names of topics or groups.
+	complete.Env = []string{"WEIR_BOOTSTRAP_SERVERS=" + compat.FreeAddress(t)}
+	out, err := complete.Output()
+	if err != nil {
+		t.Fatalf("cannot complete %q: %v", path, err)
+	}
+	all := []string{strings.Join(append([]string{"weir"}, path...), " ")}
+	for line := range strings.Lines(string(out)) {
+		name, _, isDescribed := strings.Cut(line, "\t")
+		if isDescribed && name != "help" && !strings.HasPrefix(name, "-") {
+			all = append(all, commandsOf(t, binary, append(slices.Clone(path), name)...)...)
+		}
+	}
+	return all
+}
+
 func TestScriptsRunEveryCommand(t *testing.T) {
-	dir := t.TempDir()
-	compat.ExtractCommit(t, release, dir, "docs/api/binary.txt")
 	var all strings.Builder
 	for _, steps := range readScripts(t) {
 		for _, s := range steps {
 			all.WriteString(s.command + " ")
 		}
 	}
-	for line := range strings.Lines(readFile(t, filepath.Join(dir, "docs/api/binary.txt"))) {
-		if command, ok := strings.CutPrefix(strings.TrimSpace(line), "command "); ok && !strings.Contains(all.String(), command+" ") {
+	commands := commandsOf(t, compat.BuildCommit(t, release))
+	if !slices.Contains(commands, "weir topics create") {
+		t.Fatalf("the completion of %s offers only %q", release, commands)
+	}
+	for _, command := range commands {
+		// cobra generates the completion scripts.
+		if !strings.HasPrefix(command, "weir completion") && !strings.Contains(all.String(), command+" ") {
 			t.Errorf("no script runs %s", command)
 		}
 	}

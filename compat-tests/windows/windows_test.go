@@ -42,20 +42,19 @@ func (w *wine) runClients(t *testing.T, tests string) {
 
 // The packages that write files pass their short tests on Windows. Wine cannot open enough files
 // for all tests of package wal. The simulated crash of a machine needs inodes, which Windows lacks.
+// The workflow's job for Windows runs the same list.
 func TestPackages(t *testing.T) {
 	w := newWine(t)
 	root, err := compat.Root()
 	if err != nil {
 		t.Fatal(err)
 	}
-	for path, tests := range map[string]string{
-		"wal": "-test.run=WhileReading|Retention|Clean|Truncat|Remove|Restart|SIGKILL|Snapshot|Start|Aborted|" +
-			"Tombstone|Model -test.skip=TestOldestSnapshotOfTrimmedLogSurvives",
-		"controller/raft": "-test.skip=TestFailedWriteStopsTheNode",
-		"internal/syserr": "-test.run=.",
-		"internal/socket": "-test.run=.",
-		"broker/replica":  "-test.skip=TestMergeSurvivesCrash",
-	} {
+	list, err := os.ReadFile("testdata/packages.txt")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for line := range strings.Lines(string(list)) {
+		path, tests, _ := strings.Cut(line, " ")
 		t.Run(path, func(t *testing.T) {
 			program := w.build(t, strings.ReplaceAll(path, "/", "-")+".test.exe", "test", "./"+path, "-c")
 			cmd := w.command(program, strings.Fields("-test.short -test.timeout=15m "+tests)...)

@@ -71,8 +71,27 @@ func TestUsersBeforeTheBroker(t *testing.T) {
 	check(t, b.cmd.Wait())
 
 	add("later")
-	b = startBroker(t, address, dir).prints(t, "user=later")
+	b = startBroker(t, address, dir).prints(t, "user=later").
+		prints(t, `logger=weir.audit listener=zookeeper operation=AlterUserScramCredentials resource=User:later`)
 	if out, err := describe().CombinedOutput(); err != nil || !strings.Contains(string(out), "'later'") || strings.Contains(string(out), "'deleted'") {
 		t.Errorf("after a restart: %v\n%s", err, out)
 	}
+}
+
+// The znodes have the format of Kafka 3.9's kafka-configs --zookeeper.
+func TestUsersOfKafkasTool(t *testing.T) {
+	address := compat.FreeAddress(t)
+	startZooKeeper(t, address)
+	const scram = `{"version":1,"config":{"SCRAM-SHA-256":"salt=YQ==,stored_key=YQ==,server_key=YQ==,iterations=4096"}}`
+	for _, znode := range []string{"/config", "/config/users", "/config/users/app%40shop " + scram, "/config/users/known " + scram,
+		`/config/users/limited {"version":1,"config":{"producer_byte_rate":"1"}}`} {
+		shows(t, address, "create "+znode, "Created")
+	}
+	succeeds(t, "No broker is running", weir(t, "kafka-configs --zookeeper %s --alter --entity-type users --entity-name known "+
+		"--add-config SCRAM-SHA-512=[password=p]", address))
+	b := startBroker(t, address, t.TempDir()).prints(t, "users=app@shop\n")
+
+	shows(t, address, "create /config/users/late "+scram, "Created")
+	b.prints(t, "users=late\n")
+	shows(t, address, "get /config/users/app%40shop", scram)
 }

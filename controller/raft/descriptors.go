@@ -15,6 +15,7 @@ import (
 
 	"weir/internal/sys/descriptor"
 	"weir/internal/sys/syserr"
+	"weir/internal/sys/workdir"
 	"weir/wal/vfs"
 )
 
@@ -30,6 +31,10 @@ func awaitDir(path string) ([]fs.DirEntry, error) {
 }
 
 func openWAL(dir string, options *wal.Options) (*wal.Log, error) {
+	dir, err := workdir.Abs(dir) // the library's own resolution can lead to another directory
+	if err != nil {
+		return nil, err
+	}
 	return descriptor.Await(func() (*wal.Log, error) {
 		log, err := wal.Open(dir, options)
 		if p, ok := errors.AsType[*fs.PathError](err); ok && syserr.IsOutOfDescriptors(err) &&

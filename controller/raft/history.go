@@ -21,7 +21,7 @@ import (
 //  2. Raft gets no entries, commit index or snapshot from a leader whose history refutes this node's.
 //
 // On the wire, the history replaces the requests' deprecated Leader field, which repeats Addr. So the check needs
-// no round trip. Earlier versions ignore the field, and checkHistory restores it.
+// no round trip. checkHistory restores the field.
 
 // leaderHistory is the history of this node's latest term as the leader.
 type leaderHistory struct {

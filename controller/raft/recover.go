@@ -87,12 +87,8 @@ func (c Copy) Image() (*controller.Image, error) { return readSnapshot(bytes.New
 // Rebuild replaces the metadata in the directory of a stopped node with an image and a
 // configuration. The image's offset and epoch must be above those in the directory. A crash leaves
 // the old or the new metadata. The old log and snapshots are moved to the stray directory.
-func Rebuild(dir string, img *controller.Image, servers []Server, logger *slog.Logger, now time.Time) error {
-	return RebuildFS(vfs.OS, dir, img, servers, logger, now)
-}
-
-// RebuildFS is Rebuild with a file system like Config.FS.
-func RebuildFS(fsys vfs.FS, dir string, img *controller.Image, servers []Server, logger *slog.Logger, now time.Time) error {
+// fsys is like Config.FS.
+func Rebuild(fsys vfs.FS, dir string, img *controller.Image, servers []Server, logger *slog.Logger, now time.Time) error {
 	r := &repair{state: &state{dir: dir}, disk: disk{fs: fsys}, logger: logger, now: now}
 	old, err := listSnapshots(dir)
 	if err != nil {

@@ -19,7 +19,7 @@ func TestInterruptedRebuild(t *testing.T) {
 	}
 	img, _, err := controller.Recover(n.Image(), nil, 1000, 100, 1)
 	if err == nil {
-		err = Rebuild(c.Dir, img, []Server{{c.NodeID, "node-1", true}}, c.Logger, time.Now())
+		err = Rebuild(nil, c.Dir, img, []Server{{c.NodeID, "node-1", true}}, c.Logger, time.Now())
 	}
 	moved, globErr := filepath.Glob(filepath.Join(c.Dir, strayName, "*", "*"))
 	if err != nil || globErr != nil || len(moved) < 2 {

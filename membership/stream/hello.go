@@ -72,7 +72,7 @@ func (g Generation) IsAfter(other Generation) bool { return g>>32 > other>>32 }
 func (g Generation) Next(random uint32) Generation { return (g>>32+1)<<32 | Generation(random) }
 
 // generationPrefix marks a generation in the hello. It takes the place of Identity.Quorum, which
-// matters only until a node knows its cluster, because earlier versions reject further fields.
+// matters only until a node knows its cluster, because release 994f6ac rejects further fields.
 const generationPrefix = "generation "
 
 // checkGeneration returns an error for a stream between nodes of different generations. Streams of
@@ -111,7 +111,7 @@ var errNoHello = errors.New("the stream does not begin with a valid hello")
 //
 // The response consists of a status, magic, version and a uint16 length. With statusWelcome the
 // same fields follow and, if there is a key, the proof. With statusRefused and statusDenied the
-// reason follows. Nodes of earlier versions do not know statusDenied, and report an invalid hello.
+// reason follows.
 const (
 	nonceSize = 16
 	fixedSize = 2 + nonceSize + 4 + 16
@@ -120,7 +120,7 @@ const (
 
 	keyed      byte = 1 // flag: this end has a key
 	cannotDial byte = 2 // flag: Identity.CannotDial
-	// flag: the nonce begins with Identity.Origin, because earlier versions reject further fields. 96 bits stay random.
+	// flag: the nonce begins with Identity.Origin, because release 994f6ac rejects further fields. 96 bits stay random.
 	hasOrigin byte = 4
 
 	statusWelcome byte = 0

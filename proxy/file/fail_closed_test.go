@@ -77,8 +77,7 @@ func TestRulesMatchUnprefixedNames(t *testing.T) {
 	after(accessEntry("{allow: true, topics: [a]}, {topics: ['*']}")).expect(id, 0, protocol.TopicAuthorizationFailed)
 }
 
-// New records are encrypted, and those that were stored while the filter ignored the topic stay
-// readable.
+// New records are encrypted, and stored plaintext is readable only with unencrypted: pass.
 func TestEncryptAfterTenant(t *testing.T) {
 	t.Parallel()
 	b := brokertest.Start(t).Addr()
@@ -90,10 +89,10 @@ func TestEncryptAfterTenant(t *testing.T) {
 	f.produce("a")
 	f.produce("a") // now the topic id is known, and the filter decides by the start of the request
 	plain.expect(id, 1, protocol.None)
-	f.expect(id, 3, protocol.None)
+	f.expect(id, 0, protocol.InvalidRecord)
+	startFiltered(t, b, tenantT, encryptEntry(t, "topics: [a], unencrypted: pass")).expect(id, 3, protocol.None)
 	startFiltered(t, b, tenantT, encryptEntry(t, "topics: [t.a], unencrypted: pass")).expect(id, 3, protocol.None)
 	startFiltered(t, b, tenantT, encryptEntry(t, "topics: [t.a]")).expect(id, 0, protocol.InvalidRecord)
-	startFiltered(t, b, tenantT, encryptEntry(t, "topics: [a], unencrypted: refuse")).expect(id, 0, protocol.InvalidRecord)
 
 	id = plain.create("b")
 	startFiltered(t, b, unprefixed, tenantT).produce("b")

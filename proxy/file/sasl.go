@@ -218,7 +218,11 @@ func (f *File) readPassword(key, stated, file, variable string) (string, error) 
 	if err != nil {
 		return "", fmt.Errorf("%s-file: %w", key, err)
 	}
-	return strings.TrimRight(textfile.Secret(text), "\r\n"), nil
+	secret, err := textfile.Secret(text)
+	if err != nil {
+		return "", fmt.Errorf("%s-file: %s: %w", key, file, err)
+	}
+	return strings.TrimRight(secret, "\r\n"), nil
 }
 
 var variableName = lazyregexp.New(`^[A-Za-z_][A-Za-z0-9_]*$`)

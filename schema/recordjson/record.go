@@ -14,6 +14,7 @@ import (
 	"unicode/utf16"
 	"unicode/utf8"
 
+	"weir/internal/text/textfile"
 	"weir/schema/serializer"
 )
 
@@ -175,7 +176,7 @@ func jsonKind(kind reflect.Kind) string {
 // CheckText rejects JSON in which encoding/json would replace something with U+FFFD.
 func CheckText(text []byte) error {
 	if !utf8.Valid(text) {
-		return errEncoding
+		return textfile.ErrNotUTF8
 	}
 	return checkEscapes(text)
 }

@@ -10,6 +10,8 @@ import (
 	"testing"
 	"testing/iotest"
 	"unicode/utf16"
+
+	"weir/internal/text/textfile"
 )
 
 func splitAll(in io.Reader) string {
@@ -53,27 +55,14 @@ func TestSplit(t *testing.T) {
 	} {
 		for name, data := range map[string][]byte{
 			"UTF-8": []byte(text), "UTF-8 with a mark": []byte("\ufeff" + text),
-			"UTF-16LE": wide(binary.LittleEndian, text), "UTF-16LE with a mark": wide(binary.LittleEndian, "\ufeff"+text),
-			"UTF-16BE": wide(binary.BigEndian, text), "UTF-16BE with a mark": wide(binary.BigEndian, "\ufeff"+text),
+			"UTF-16LE with a mark": wide(binary.LittleEndian, "\ufeff"+text),
+			"UTF-16BE with a mark": wide(binary.BigEndian, "\ufeff"+text),
 		} {
 			for _, in := range []io.Reader{bytes.NewReader(data), iotest.OneByteReader(bytes.NewReader(data))} {
-				if got := splitAll(in); got != want {
+				if got := splitAll(textfile.NewReader(in)); got != want {
 					t.Errorf("%q in %s:\n got %s\nwant %s", text, name, got, want)
 				}
 			}
-		}
-	}
-}
-
-func TestSplitInvalidText(t *testing.T) {
-	for text, want := range map[string]string{
-		"{}\n{\"a\":\"Z\xfcrich\"}":    "1:{} line 2: the text is not UTF-8",
-		"[{},\n{\"a\":\"Z\xfcrich\"}]": "1:{} line 2, element 2: the text is not UTF-8",
-		"\xff\xfe\"\x00\x3d\xd8\"\x00": "line 1: the text is not valid UTF-16",
-		"\xff\xfe{\x00}\x00\n\x00{":    "1:{} line 2: the file is UTF-16 and ends in the middle",
-	} {
-		if got := splitAll(strings.NewReader(text)); !strings.HasPrefix(got, want) {
-			t.Errorf("%q: got %s, want %s", text, got, want)
 		}
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"weir/internal/text/textfile"
 	"weir/schema/avro"
 )
 
@@ -35,9 +36,13 @@ func findAvroFileIn(name string, dirs ...string) (file, first string, err error)
 				continue
 			}
 			path := filepath.Join(dir, e.Name())
-			text, err := ReadSchemaFile(path)
+			data, err := os.ReadFile(path)
 			if err != nil {
-				return "", "", err
+				return "", "", fmt.Errorf("cannot read the schema file: %w", err)
+			}
+			text, err := textfile.Decode(data)
+			if err != nil { // it is rejected only if a schema needs it, and names are ASCII
+				text = string(data)
 			}
 			defined := listAvroNames(text).defined
 			if i := slices.Index(defined, name); i == 0 {

@@ -10,6 +10,8 @@ import (
 	"slices"
 	"strings"
 
+	"weir/internal/sys/workdir"
+	"weir/internal/text/textfile"
 	"weir/schema"
 	"weir/schema/avro"
 	"weir/schema/jsonschema"
@@ -217,13 +219,17 @@ func ReadSchemaFile(path string) (string, error) {
 	if err != nil {
 		return "", fmt.Errorf("cannot read the schema file: %w", err)
 	}
-	return strings.TrimPrefix(string(data), "\ufeff"), nil
+	text, err := textfile.Decode(data)
+	if err != nil {
+		return "", fmt.Errorf("%s: %w", path, err)
+	}
+	return text, nil
 }
 
 // FindImport returns the path of a file that the file from imports, or "". It looks in dirs and beside
 // from; for Protobuf, also in the directories above.
 func FindImport(kind schema.Type, name, from string, dirs []string) string {
-	if absolute, err := filepath.Abs(from); err == nil {
+	if absolute, err := workdir.Abs(from); err == nil {
 		from = absolute
 	}
 	dir := filepath.Dir(from)

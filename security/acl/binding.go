@@ -185,3 +185,6 @@ func parseRange(s string) (netip.Prefix, error) {
 	}
 	return netip.PrefixFrom(addr, int(bits)).Masked(), nil
 }
+
+// ClusterName is the name of the one resource of type Cluster.
+const ClusterName = "kafka-cluster"

@@ -4,6 +4,3 @@
 // It does no I/O. Callers pass the ACL bindings as arguments, and know which operation a request
 // needs. Start reading at Index.
 package acl
-
-// ClusterName is the name of the resource Cluster.
-const ClusterName = "kafka-cluster"

@@ -81,7 +81,7 @@ func (f File) read() (Properties, error) {
 	if err != nil {
 		return nil, err
 	}
-	text, err := textfile.Decode(contents)
+	text, err := textfile.Properties(contents)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", f.Path, err)
 	}

@@ -96,10 +96,14 @@ type File struct {
 
 // ParseFile reads a login configuration file. Sections for other programs, such as ZooKeeper, may
 // have what Weir does not support.
-func ParseFile(text []byte) (*File, error) {
+func ParseFile(contents []byte) (*File, error) {
+	text, err := textfile.Secret(contents)
+	if err != nil {
+		return nil, err
+	}
 	p := parser{
 		tokens: tokenizer{
-			text:       textfile.Secret(text),
+			text:       text,
 			line:       1,
 			wordChars:  "-_$*",
 			doubleOnly: true,

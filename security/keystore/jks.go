@@ -11,6 +11,8 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+
+	"github.com/twmb/franz-go/pkg/kbin"
 )
 
 // The first bytes of Java's own formats. JCEKS differs from JKS in the encryption of keys, and may
@@ -37,41 +39,18 @@ func isJKS(data []byte) bool {
 }
 
 // reader reads the fields of a JKS store. After an error, all fields are empty.
-type reader struct {
-	rest   []byte
-	failed bool
-}
+type reader struct{ kbin.Reader }
 
-func (r *reader) bytes(n uint32) []byte {
-	if r.failed || uint64(n) > uint64(len(r.rest)) {
-		r.failed = true
-		return nil
-	}
-	out := r.rest[:n]
-	r.rest = r.rest[n:]
-	return out
-}
-
-func (r *reader) number() uint32 {
-	if b := r.bytes(4); b != nil {
-		return binary.BigEndian.Uint32(b)
-	}
-	return 0
-}
-
-func (r *reader) text() string {
-	if b := r.bytes(2); b != nil {
-		return string(r.bytes(uint32(binary.BigEndian.Uint16(b))))
-	}
-	return ""
-}
+// bytes and text differ from Kafka's types: their lengths have no sign.
+func (r *reader) bytes() []byte { return r.Span(int(r.Uint32())) }
+func (r *reader) text() string  { return string(r.Span(int(r.Uint16()))) }
 
 // certificate reads a certificate. Version 2 of the format has its type, X.509, before it.
 func (r *reader) certificate(version uint32) []byte {
 	if version == 2 {
 		r.text()
 	}
-	return r.bytes(r.number())
+	return r.bytes()
 }
 
 // readJKS reads the entries of a JKS or JCEKS store. Without a password, it does not check the
@@ -90,24 +69,24 @@ func readJKS(data []byte, password *string) (*contents, error) {
 			return nil, errStorePassword
 		}
 	}
-	r := &reader{rest: body[4:]}
-	version, count := r.number(), r.number()
+	r := &reader{kbin.Reader{Src: body[4:]}}
+	version, count := r.Uint32(), r.Uint32()
 	out := &contents{}
 	for range count {
-		kind := r.number()
+		kind := r.Uint32()
 		name := r.text()
-		r.bytes(8) // the date
+		r.Span(8) // the date
 		switch {
-		case r.failed:
+		case !r.Ok():
 			return nil, errJKS
 		case kind == 1:
 			k := storedKey{name: name, ordered: true}
-			if !parse(r.bytes(r.number()), &k.encrypted) {
+			if !parse(r.bytes(), &k.encrypted) {
 				return nil, errJKS
 			}
-			for range r.number() {
+			for range r.Uint32() {
 				der := r.certificate(version)
-				if r.failed {
+				if !r.Ok() {
 					return nil, errJKS
 				}
 				k.chain = append(k.chain, readCertificate(name, der))
@@ -122,7 +101,7 @@ func readJKS(data []byte, password *string) (*contents, error) {
 			return nil, errJKS
 		}
 	}
-	if r.failed {
+	if !r.Ok() {
 		return nil, errJKS
 	}
 	return out, nil

@@ -153,15 +153,22 @@ const (
 	pemDash  = "-----"
 )
 
-func isPEM(data []byte) bool { return strings.Contains(textfile.Secret(data), pemBegin) }
+// isPEM is also true for invalid text after a byte-order mark, so that pemBlocks reports it.
+func isPEM(data []byte) bool {
+	text, err := textfile.Secret(data)
+	return err != nil || strings.Contains(text, pemBegin)
+}
 
 // pemBlocks returns the blocks of a PEM text, and says which ones are damaged. It ignores other
 // text. It reads more than encoding/pem does: texts in settings often have spaces or \n in place of
 // line breaks, and those in YAML files are indented.
 func pemBlocks(data []byte) (blocks []*pem.Block, damage []string) {
 	const maxDamage = 3 // later damage is not listed
-	text := strings.ReplaceAll(textfile.Secret(data), `\n`, "\n")
-	parts := strings.Split(text, pemBegin)
+	text, err := textfile.Secret(data)
+	if err != nil {
+		return nil, []string{err.Error()}
+	}
+	parts := strings.Split(strings.ReplaceAll(text, `\n`, "\n"), pemBegin)
 	for i, part := range parts[1:] {
 		b, err := pemBlock(part)
 		if err == nil {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/go-jose/go-jose/v4"
 
+	"weir/internal/text/textfile"
 	"weir/security/keystore"
 )
 
@@ -31,7 +32,7 @@ func (r reader) assertions() (func() (string, error), error) {
 		return nil, err
 	}
 	if path != "" {
-		return func() (string, error) { return readText(path) }, nil
+		return func() (string, error) { return textfile.ReadSecret(path) }, nil
 	}
 	algorithm := strings.ToUpper(r.text("sasl.oauthbearer.assertion.algorithm", "RS256"))
 	s := signer{algorithm: jose.SignatureAlgorithm(algorithm)}

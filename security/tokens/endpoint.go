@@ -16,6 +16,7 @@ import (
 	"strings"
 	"time"
 
+	"weir/internal/text/textfile"
 	"weir/internal/text/weburl"
 	"weir/security"
 )
@@ -52,12 +53,7 @@ func (r reader) file(u *url.URL) (fetch, error) {
 	if err := checkFile(endpointURL, path); err != nil {
 		return nil, err
 	}
-	return func(context.Context) (string, error) { return readText(path) }, nil
-}
-
-func readText(path string) (string, error) {
-	text, err := os.ReadFile(path)
-	return strings.TrimSpace(string(text)), err
+	return func(context.Context) (string, error) { return textfile.ReadSecret(path) }, nil
 }
 
 func checkFile(setting, path string) error {

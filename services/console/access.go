@@ -12,6 +12,7 @@ import (
 
 	"weir/client"
 	"weir/protocol"
+	"weir/security/acl"
 )
 
 type aclRow struct{ Permission, Principal, Host, Operation, Resource, Name, Pattern string }
@@ -113,7 +114,7 @@ func (s *Console) changeACL(k *cluster, r *http.Request) (string, error) {
 	principal := nameField(r, "principal")
 	host := nameField(r, "host")
 	if kind == kmsg.ACLResourceTypeCluster {
-		name = clusterResource
+		name = acl.ClusterName
 	}
 	if name == "" || principal == "" {
 		return "", invalid("Enter a principal and a resource name. The name * matches all.")

@@ -46,7 +46,7 @@ func (c *cluster) newLacks(r *http.Request) permits.Lacks {
 
 // linksCluster reports whether pages link to those that need a permission on the cluster.
 func (c *cluster) linksCluster(op kmsg.ACLOperation) bool {
-	return !c.lacks(op, kmsg.ACLResourceTypeCluster, clusterResource)
+	return !c.lacks(op, kmsg.ACLResourceTypeCluster, acl.ClusterName)
 }
 
 // menu says which entries the menu omits.

@@ -204,7 +204,7 @@ func TestKeepSearch(t *testing.T) {
 func TestUsersAndACLs(t *testing.T) {
 	s := start(t)
 	s.contains(s.get("/acls", 200), "Authorization is disabled")
-	s.contains(s.post("/users", 422, "name", "ada"), "Enter a user name and a password.")
+	s.contains(s.post("/users/new", 422, "name", "ada"), "Enter a user name and a password.")
 	s.contains(s.source("/users", 200), `href="/users/new"`)
 	s.contains(s.get("/users/new", 200), "New user", "Add the user")
 	s.contains(s.post("/users/new", 200, "name", "ada", "password", "secret"), "The password of ada was set.",
@@ -212,13 +212,12 @@ func TestUsersAndACLs(t *testing.T) {
 	s.contains(s.post("/users/new", 422, "name", "ada", "password", "other"),
 		"Change the password of ada ?", "User ada already exists. Its password was not changed.",
 		"can no longer authenticate")
-	// Scripts that were written for earlier versions use this form.
-	s.contains(s.post("/users", 200, "name", "ada", "password", "other"), "The password of ada was set.")
+	s.lacks(s.post("/users", 422, "name", "ada", "password", "other"), "was set", "was deleted")
 	s.contains(s.get("/users/new?name=ada", 200), "Change the password of ada ?")
 	s.contains(s.post("/users/new", 200, "name", "ada", "password", "other", "replace", "1"),
 		"The password of ada was set.")
 	s.lacks(s.get("/users?done=user&of=everybody", 200), "everybody")
-	s.contains(s.post("/users", 200, "name", "ada", "mechanisms", "SCRAM-SHA-256, SCRAM-SHA-512", "action", "delete"),
+	s.contains(s.post("/users", 200, "name", "ada", "mechanisms", "SCRAM-SHA-256, SCRAM-SHA-512"),
 		"The user was deleted.", "No users yet")
 
 	s = start(t, brokertest.Set("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer"),

@@ -190,7 +190,7 @@ func (s *Console) addRoutes() {
 	s.form("/subject", showSubject, changeSubject)
 	s.form("/subject/new", showRegistration, registerSchema)
 	s.form("/subject/delete", confirmUnregister, unregister)
-	s.form("/users", s.users, s.changeUser)
+	s.form("/users", s.users, s.deleteUser)
 	s.form("/users/new", s.showPassword, s.setPassword)
 	s.page("GET /users/delete", s.confirmUserDeletion)
 	s.form("/quotas", showQuotas, changeQuota)

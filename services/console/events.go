@@ -23,8 +23,7 @@ func (s *Console) events(pattern string, serve func(*cluster, http.ResponseWrite
 		}
 		if err != nil {
 			p := failed(err)
-			// Without a challenge, weir trace tries the same password in the login form. With one, the
-			// request of a page would open the browser's dialog.
+			// A program gets a challenge. For the request of a page, it would open the browser's dialog.
 			if p.Status == http.StatusUnauthorized && r.Header.Get("Authorization") != "" && r.Header.Get("Accept") != eventType {
 				s.gate.Challenge(w.Header())
 			}

@@ -5,7 +5,8 @@ import (
 	"os/exec"
 	"strings"
 	"testing"
-	"testing/synctest"
+
+	"weir/internal/testkit/synctest"
 )
 
 func TestStreamsChallengeOnlyCommands(t *testing.T) {

@@ -1,6 +1,7 @@
 package console
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"encoding/json"
@@ -20,6 +21,7 @@ import (
 	"weir/client/producer"
 	"weir/internal/net/httpmemory"
 	"weir/internal/report/partitioner"
+	"weir/internal/text/textfile"
 	"weir/schema/recordjson"
 	"weir/schema/serde"
 )
@@ -83,6 +85,7 @@ func (s *Console) importLines(w http.ResponseWriter, r *http.Request) {
 // importState is what the browser carries from one part to the next.
 type importState struct {
 	recordjson.Splitter
+	Mark        textfile.Mark    `json:",omitempty"`
 	Partitioner partitioner.Kind `json:",omitempty"` // found once, so that a key has one partition
 }
 
@@ -91,6 +94,7 @@ type importState struct {
 type importPart struct {
 	importState
 	isFirst, isLast bool
+	isResumed       bool
 	currentTime     bool // replaces the records' timestamps
 	records         []*kgo.Record
 	numbers         []int // the line of each record, or its element in an array
@@ -102,6 +106,7 @@ func newImportPart(query url.Values) (*importPart, error) {
 		if err := json.Unmarshal([]byte(resume), &p.importState); err != nil {
 			return nil, invalid("The position in the file is invalid.")
 		}
+		p.Mark, p.isResumed = textfile.MarkOf(p.Mark), true // the browser can send anything
 		return p, nil
 	}
 	line, err := strconv.Atoi(query.Get("line"))
@@ -153,9 +158,17 @@ func (c *cluster) parsePart(ctx context.Context, topic string, p *importPart, bo
 	policy := c.PolicyOf(ctx, topic)
 	parser := jsonline.Parser{Codec: c.records.codec, Retention: policy.Retention, CurrentTime: p.currentTime,
 		Warn: func(kind, text string) { result.Warnings[kind] = sentence(fmt.Sprintf("%s: %s", p.At, text)) }}
+	if !p.isResumed {
+		p.Mark = textfile.MarkOf(body)
+		result.Used = len(p.Mark)
+	}
+	rest, err := p.Mark.Decode(body[result.Used:], p.isLast)
+	if err != nil {
+		return fmt.Errorf("line %d: %s", p.Newlines+1+bytes.Count(rest, []byte("\n")), err.Error())
+	}
 	for {
-		n, text, err := p.Split(body[result.Used:], p.isLast)
-		result.Used += n
+		n, text, err := p.Split(rest, p.isLast)
+		result.Used, rest = result.Used+p.Mark.Size(rest[:n]), rest[n:]
 		if err == nil && text == nil {
 			return nil
 		}

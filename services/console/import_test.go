@@ -51,6 +51,7 @@ func TestImport(t *testing.T) {
 	if wrong.Records != 1 || !strings.HasPrefix(wrong.Mistake, "line 101: ") {
 		t.Errorf("a mistake: %+v", wrong)
 	}
+	s.contains(s.send("write", 1, `{"value":"x"}`+"\n{\"value\":\"Z\xfcrich\"}").Mistake, "line 2: the text is not UTF-8")
 	if wrong = s.send("write", 1, `{"value":"x"}`+"\n"+`{"value":`); wrong.Records != 0 || !strings.HasPrefix(wrong.Mistake, "line 2: ") {
 		t.Errorf("a mistake in a file that was not checked: %+v", wrong)
 	}
@@ -75,7 +76,7 @@ func TestRefusedImport(t *testing.T) {
 		!strings.HasSuffix(refused.Report[1], "6") {
 		t.Errorf("a large record: %+v", refused)
 	}
-	s.post("/users", 200, "name", "bob", "password", "hush")
+	s.post("/users/new", 200, "name", "bob", "password", "hush")
 	s.post("/acls", 200, "permission", "allow", "principal", "bob", "operation", "describe", "resource", "topic",
 		"name", "orders", "pattern", "literal")
 	bob := show(t, Config{Client: loginAs("bob")}, s.brokers()...)

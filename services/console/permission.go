@@ -86,9 +86,6 @@ func (c Config) isUnrestricted(who *web.Caller) bool {
 	return c.Gate != nil && who.Allows == nil && who.Principal == web.Anonymous
 }
 
-// clusterResource is the name of the cluster in ACLs.
-const clusterResource = "kafka-cluster"
-
 // clusterAllows asks a broker whether the user has a permission on the cluster. That logs no denial.
 func (c *connection) clusterAllows(ctx context.Context, operation kmsg.ACLOperation) (bool, error) {
 	allowed, err := c.ClusterOperations(ctx)
@@ -99,7 +96,7 @@ func (c *connection) clusterAllows(ctx context.Context, operation kmsg.ACLOperat
 // it also works while the cluster does not respond.
 func (c *cluster) altersCluster(ctx context.Context) (bool, error) {
 	if c.caller.Allows != nil || c.isUnrestricted() {
-		return c.caller.May(acl.Alter, acl.Cluster, clusterResource), nil
+		return c.caller.May(acl.Alter, acl.Cluster, acl.ClusterName), nil
 	}
 	return c.clusterAllows(ctx, kmsg.ACLOperationAlter)
 }

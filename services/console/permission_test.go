@@ -35,7 +35,7 @@ func loginAs(user string) client.Properties {
 // missing permission.
 func TestOnlyWrite(t *testing.T) {
 	admin := secured(t)
-	admin.post("/users", 200, "name", "bob", "password", "hush")
+	admin.post("/users/new", 200, "name", "bob", "password", "hush")
 	admin.post("/create", 200, "name", "payments")
 	bob := show(t, Config{Client: loginAs("bob")}, admin.brokers()...)
 	bob.contains(bob.get("/", 200), "No visible topics", "Describe permission")
@@ -91,7 +91,7 @@ func TestDeleteACLByExactName(t *testing.T) {
 // Describe on the cluster does not reveal topics.
 func TestHiddenTopics(t *testing.T) {
 	admin := secured(t)
-	admin.post("/users", 200, "name", "bob", "password", "hush")
+	admin.post("/users/new", 200, "name", "bob", "password", "hush")
 	admin.post("/create", 200, "name", "payments", "partitions", "7")
 	allow := []string{"permission", "allow", "principal", "bob", "operation", "describe", "pattern", "literal"}
 	bob := show(t, Config{Client: loginAs("bob")}, admin.brokers()...)

@@ -8,8 +8,8 @@ import (
 	"time"
 	_ "time/tzdata" // the image and Windows have no database of time zones
 
-	"weir/client"
 	"weir/client/where"
+	"weir/internal/text/timestamp"
 )
 
 // query says which records of a topic a page shows. It is the query of the address.
@@ -126,7 +126,7 @@ func parseTime(text, zone string, now time.Time) (time.Time, error) {
 		minutes, _ := strconv.Atoi(offset)
 		location = time.FixedZone("", -min(max(minutes, -24*60), 24*60)*60)
 	}
-	if t, ok := client.ParseTime(text, now.In(location)); ok {
+	if t, ok := timestamp.ParseTyped(text, now.In(location)); ok {
 		return t, nil
 	}
 	return time.Time{}, invalid("Enter a time in the field beside “from time”: %s.", timeExamples)

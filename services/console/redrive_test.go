@@ -13,7 +13,7 @@ import (
 // The brokers authorize a redrive as the console's user.
 func TestRedrive(t *testing.T) {
 	admin := secured(t)
-	admin.post("/users", 200, "name", "bob", "password", "hush")
+	admin.post("/users/new", 200, "name", "bob", "password", "hush")
 	admin.post("/create", 200, "name", "orders")
 	admin.post("/create", 200, "name", "dead")
 	admin.importText("dead", `{"value":{"n":1},"headers":{"__connect.errors.topic":"orders","__connect.errors.partition":"0"}}

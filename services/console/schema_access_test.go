@@ -19,7 +19,7 @@ func TestRegistryWithSharedUser(t *testing.T) {
 		admin.post("/create", 200, "name", topic)
 		other.register(topic+"-value", remote.Schema{Text: orderV1})
 	}
-	admin.post("/users", 200, "name", "bob", "password", "hush")
+	admin.post("/users/new", 200, "name", "bob", "password", "hush")
 	admin.post("/acls", 200, "permission", "allow", "principal", "bob", "operation", "read", "resource", "topic",
 		"name", "orders", "pattern", "literal")
 	var log bytes.Buffer

@@ -12,11 +12,11 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"weir/broker/brokertest"
 	"weir/client"
+	"weir/internal/testkit/synctest"
 	"weir/security/web"
 )
 
@@ -46,7 +46,7 @@ func (e expiring) Authenticate(ctx context.Context, c web.Credentials) (*web.Cal
 
 const (
 	bobsLifetime = 5 * time.Minute
-	deleteBob    = "name=bob&action=delete&mechanisms=SCRAM-SHA-256,+SCRAM-SHA-512"
+	deleteBob    = "name=bob&mechanisms=SCRAM-SHA-256,+SCRAM-SHA-512"
 )
 
 func must[T any](value T, err error) T {
@@ -65,7 +65,7 @@ func startSite(t *testing.T) *site {
 	c.Gate.Authenticator = expiring{c.Gate.Authenticator, time.Now().Add(bobsLifetime)}
 	s.serve(c)
 	s.admin = s.logIn("admin")
-	s.admin.post("/users", "name=bob&password=hush")
+	s.admin.post("/users/new", "name=bob&password=hush")
 	s.admin.post("/create", "name=a&settings=max.message.bytes%3D20000000")
 	s.changeACLs("add")
 	return s
@@ -139,7 +139,7 @@ func TestRevocationEndsStreams(t *testing.T) {
 	}{
 		"logout":   {func(v *visitor) { v.post("/logout", "") }, "You have logged out", 401},
 		"deletion": {func(v *visitor) { v.admin.post("/users", deleteBob) }, errRevoked.text, 401},
-		"password": {func(v *visitor) { v.admin.post("/users", "name=bob&password=new") }, errRevoked.text, 401},
+		"password": {func(v *visitor) { v.admin.post("/users/new", "name=bob&password=new&replace=1") }, errRevoked.text, 401},
 		"ACL":      {func(v *visitor) { v.changeACLs("delete") }, "", 403},
 		"expiry":   {func(*visitor) {}, errExpired.text, 401},
 	} {
@@ -185,7 +185,7 @@ func TestIdleSessionEnds(t *testing.T) {
 		bob := s.logIn("bob")
 		s.admin.post("/users", deleteBob)
 		time.Sleep(time.Minute) // the promised limit
-		s.admin.post("/users", "name=bob&password=hush")
+		s.admin.post("/users/new", "name=bob&password=hush")
 		bob.open("/", 401)
 	})
 }
@@ -213,7 +213,7 @@ func TestLimitsArePerUser(t *testing.T) {
 func TestTrafficNeedsDescribe(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := startSite(t)
-		s.admin.post("/users", "name=eve&password=hush")
+		s.admin.post("/users/new", "name=eve&password=hush")
 		s.admin.post("/acls", "operation=read&resource=topic&name=a&permission=allow&principal=eve&pattern=literal")
 		if !has(s.admin.open("/", 200), "Bytes out") || has(s.logIn("eve").open("/", 200), "Bytes out") {
 			t.Error("the broker's traffic must be visible exactly with Describe on the cluster")

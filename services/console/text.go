@@ -15,6 +15,7 @@ import (
 	"unicode/utf8"
 
 	"weir/client/where"
+	"weir/internal/text/quantity"
 
 	"weir/client"
 )
@@ -230,22 +231,7 @@ func plural[T int | int32 | int64](n T, what string) string {
 }
 
 // size formats a number of bytes.
-func size[T int | int64](n T) string {
-	if n < 1000 {
-		return fmt.Sprintf("%d B", n)
-	}
-	v := float64(n)
-	unit := ""
-	for _, unit = range []string{"kB", "MB", "GB", "TB", "PB"} {
-		if v /= 1000; v < 999.5 {
-			break
-		}
-	}
-	if v < 9.95 {
-		return fmt.Sprintf("%.1f %s", v, unit)
-	}
-	return fmt.Sprintf("%.0f %s", v, unit)
-}
+func size[T int | int64](n T) string { return quantity.Bytes(int64(n), 2) }
 
 // since formats a time that has passed.
 func since(d time.Duration) string {

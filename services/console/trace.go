@@ -10,6 +10,7 @@ import (
 
 	"weir/broker/trace"
 	"weir/internal/text/lazyregexp"
+	"weir/security/acl"
 )
 
 // TraceLine is a request with its response, as /trace/events sends it.
@@ -57,7 +58,7 @@ func (s *Console) traceEvents(k *cluster, w http.ResponseWriter, r *http.Request
 	if !ok {
 		return &failure{http.StatusServiceUnavailable, "Too many traces are running on this broker."}
 	}
-	e := k.event("Trace", "Cluster:"+clusterResource)
+	e := k.event("Trace", "Cluster:"+acl.ClusterName)
 	e.Detail = "client=" + cmp.Or(client, "<all>")
 	s.config.Audit.Granted(e)
 	next := make(chan trace.Exchange)
@@ -149,5 +150,5 @@ func (c *cluster) mayTrace(ctx context.Context) error {
 	if ok, err := c.altersCluster(ctx); ok || err != nil {
 		return err
 	}
-	return c.deny("Trace", "Cluster:"+clusterResource, "To trace clients, a user needs Alter on the cluster.")
+	return c.deny("Trace", "Cluster:"+acl.ClusterName, "To trace clients, a user needs Alter on the cluster.")
 }

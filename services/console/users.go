@@ -59,7 +59,7 @@ func (s *Console) confirmUserDeletion(k *cluster, r *http.Request) (*page, error
 			q := &question{Text: "Delete user " + safe(u.Name) + "?",
 				Details: []string{"Its clients can no longer authenticate with " + u.Mechanisms + ". Its ACLs and quotas remain."},
 				Confirm: confirmation{Action: "/users", Button: "Delete the user", Danger: true, Cancel: "/users",
-					Fields: url.Values{"action": {"delete"}, "name": {u.Name}, "mechanisms": {u.Mechanisms}}}}
+					Fields: url.Values{"name": {u.Name}, "mechanisms": {u.Mechanisms}}}}
 			return q.page("users"), nil
 		}
 	}
@@ -69,13 +69,7 @@ func (s *Console) confirmUserDeletion(k *cluster, r *http.Request) (*page, error
 // scramIterations is Kafka's default.
 const scramIterations = 4096
 
-// changeUser deletes a user, or sets a password without a question. No page of today asks for the
-// latter, but scripts that were written for earlier versions do.
-func (s *Console) changeUser(k *cluster, r *http.Request) (string, error) {
-	if r.PostFormValue("action") != "delete" {
-		r.PostForm.Set("replace", "1")
-		return s.setPassword(k, r)
-	}
+func (s *Console) deleteUser(k *cluster, r *http.Request) (string, error) {
 	for m := range strings.SplitSeq(r.PostFormValue("mechanisms"), ", ") {
 		if err := k.AlterCredentials(r.Context(), r.PostFormValue("name"), nil, []string{m}); err != nil {
 			return "", err

@@ -3,8 +3,9 @@ package console
 import (
 	"context"
 	"testing"
-	"testing/synctest"
 	"time"
+
+	"weir/internal/testkit/synctest"
 )
 
 func TestWrittenTopicIsNotPolled(t *testing.T) {

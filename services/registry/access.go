@@ -158,9 +158,6 @@ func isDenied(err error) bool {
 	return errors.As(err, &known) && known.Code == codeDenied
 }
 
-// clusterName is the name of the only resource of type cluster.
-const clusterName = "kafka-cluster"
-
 // may reports whether the user may do an operation on a subject. In every context, the subject
 // counts as the topic with its name. Settings of a context, or of all subjects, belong to the
 // cluster, and every user may read them, because they also hold for the user's own subjects.
@@ -170,7 +167,7 @@ func (q *request) may(op acl.Operation, subject string) bool {
 	case q.user == nil, name == "" && op == acl.DescribeConfigs:
 		return true
 	case name == "":
-		return q.user.May(op, acl.Cluster, clusterName)
+		return q.user.May(op, acl.Cluster, acl.ClusterName)
 	}
 	return q.user.May(op, acl.Topic, name)
 }

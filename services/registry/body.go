@@ -15,9 +15,9 @@ import (
 )
 
 // decodeBody decodes the JSON in the body of a request. Like Jackson, which Confluent's registry
-// uses, it reads UTF-16 and byte-order marks, and converts numbers to text and the other way round.
+// uses, it reads byte-order marks, and converts numbers to text and the other way round.
 func decodeBody(body []byte, into any) error {
-	body, err := textfile.DecodeBody(body)
+	body, err := textfile.DecodeBytes(body)
 	if err != nil {
 		return badBody(err.Error())
 	}

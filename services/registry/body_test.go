@@ -20,7 +20,7 @@ func widen(text string) string {
 func TestEncodings(t *testing.T) {
 	const text = `{"schema":"é"}`
 	for name, body := range map[string]string{
-		"UTF-8": text, "mark": "\ufeff" + text, "UTF-16": widen(text), "UTF-16 with a mark": widen("\ufeff" + text),
+		"UTF-8": text, "mark": "\ufeff" + text, "UTF-16 with a mark": widen("\ufeff" + text),
 	} {
 		var b submitted
 		if err := decodeBody([]byte(body), &b); err != nil || b.Text != "é" {

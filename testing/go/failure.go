@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"net/url"
 	"os"
-	"path"
 	"regexp"
 	"strings"
 	"time"
@@ -42,20 +41,15 @@ func (k *Kafka) showFailure() {
 	}
 }
 
-// summary returns the broker's summary, or an older broker's findings, and whether the broker responds. It
-// waits only briefly: the broker may be stopped or frozen.
+// summary returns the broker's summary, and whether the broker responds. It waits only briefly: the broker may be
+// stopped or frozen.
 func (k *Kafka) summary() (text string, responds bool) {
-	for _, operation := range []string{"summary/get", "findings/list"} {
-		var found struct{ Text string }
-		err := post(k.ControlURL+"/"+operation+"?timeout_ms=2000", 3*time.Second, Fields{}, &found)
-		if errors.As(err, new(*url.Error)) {
-			return "", false
-		}
-		if found.Text != "" {
-			return path.Dir(operation) + " of the Kafka broker:\n" + found.Text, true
-		}
+	var found struct{ Text string }
+	err := post(k.ControlURL+"/summary/get?timeout_ms=2000", 3*time.Second, Fields{}, &found)
+	if found.Text != "" {
+		return "summary of the Kafka broker:\n" + found.Text, true
 	}
-	return "", true
+	return "", !errors.As(err, new(*url.Error))
 }
 
 // pause prints a text, and waits until the user interrupts. It prefers the terminal, because go test holds

@@ -5,8 +5,9 @@ import (
 	"io/fs"
 	"syscall"
 	"testing"
-	"testing/synctest"
 	"time"
+
+	"weir/internal/testkit/synctest"
 )
 
 func TestRetryInUse(t *testing.T) {

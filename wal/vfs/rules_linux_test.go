@@ -3,7 +3,8 @@ package vfs
 import (
 	"os"
 	"testing"
-	"testing/synctest"
+
+	"weir/internal/testkit/synctest"
 )
 
 // WindowsRules refuses what Windows refuses, and allows the rest.

@@ -10,8 +10,10 @@
 // undone: if an append or a machine fails, the runtime fails all waiting requests, drops the
 // machine and loads the shard from the log again.
 //
-// The package does not depend on groups or on Kafka's messages. It imports no other package of this
-// module, and its log is an interface.
+// The package does not depend on groups or on Kafka's messages. Its log is an interface.
 //
 // Start reading at Effects and Machine in effects.go, then at shard.go.
+//
+// The group has this runtime and the three state machines. Of the groups of broker/internal, it may import
+// only replication.
 package coordinator

@@ -3,7 +3,8 @@ package coordinator
 import (
 	"errors"
 	"testing"
-	"testing/synctest"
+
+	"weir/internal/testkit/synctest"
 )
 
 func TestRefusedWrite(t *testing.T) {

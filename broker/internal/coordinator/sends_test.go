@@ -2,8 +2,9 @@ package coordinator
 
 import (
 	"testing"
-	"testing/synctest"
 	"time"
+
+	"weir/internal/testkit/synctest"
 )
 
 func TestSends(t *testing.T) {

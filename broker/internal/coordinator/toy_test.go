@@ -7,7 +7,8 @@ import (
 	"fmt"
 	"sync"
 	"testing"
-	"testing/synctest"
+
+	"weir/internal/testkit/synctest"
 )
 
 // toy is a machine that stores words. Its hard state is a list of words with their offsets.

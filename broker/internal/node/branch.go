@@ -18,6 +18,7 @@ import (
 	"weir/broker/internal/request/api"
 	"weir/config"
 	"weir/controller"
+	"weir/internal/text/quantity"
 	"weir/internal/text/remedy"
 )
 
@@ -257,16 +258,8 @@ func (x *branched) describe() string {
 		partitions += len(x.point.Topics[i].Partitions)
 	}
 	return fmt.Sprintf("this broker is a branch of %s as of %s, with %s, %s and %s", x.from.name,
-		momentOf(x.point), plural(len(x.point.Topics), "topic"), plural(partitions, "partition"),
-		plural(len(x.point.Groups), "consumer group"))
-}
-
-// plural returns a number with a noun.
-func plural(n int, noun string) string {
-	if n != 1 {
-		noun += "s"
-	}
-	return fmt.Sprint(n, " ", noun)
+		momentOf(x.point), quantity.Of(len(x.point.Topics), "topic"), quantity.Of(partitions, "partition"),
+		quantity.Of(len(x.point.Groups), "consumer group"))
 }
 
 // momentOf returns the time of a branch point, in local time with its zone.

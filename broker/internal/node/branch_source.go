@@ -110,12 +110,7 @@ func (s *branchSource) moment() (time.Time, error) {
 	if text == "" {
 		return time.Time{}, nil
 	}
-	at, err := config.ParseTime(text, time.Local)
-	if ago, wrong := config.ParsePeriod(text); wrong == nil {
-		at = s.run.cfg.Now().Add(-ago)
-	} else if err != nil {
-		return at, fmt.Errorf("branch.at=%s: %w", text, err)
-	}
+	at, _, _ := config.ParseMoment(text, s.run.cfg.Now().Local()) // checked with the configs
 	if at.After(s.run.cfg.Now()) {
 		return at, fmt.Errorf("branch.at=%s: %s is in the future", text, at.Format(momentLayout))
 	}
@@ -142,18 +137,14 @@ func (s *branchSource) nothingMatches(ctx context.Context) error {
 // checkPoint returns an error if the settings ask for another branch than the one in the data
 // directory. The source may have another address now.
 func (s *branchSource) checkPoint(ctx context.Context, p *branch.Point, dir string) error {
-	at, err := s.moment()
-	if err != nil {
-		return err
-	}
 	other := func(setting, value string) error {
 		return remedy.With(fmt.Errorf("%s=%s: %s contains a branch of %s as of %s: set log.dirs to an empty directory "+
 			"for a new branch", setting, value, dir, strings.Join(p.Source, ","), momentOf(p)),
 			remedy.FollowMessage, remedy.StartEmpty)
 	}
-	// A duration counted from the first start, which nobody remembers.
-	_, notAgo := config.ParsePeriod(s.settings.String("branch.at"))
-	if !at.IsZero() && notAgo != nil && at.UnixMilli() != p.AtMs {
+	// A duration or a time of today counted from the first start, which nobody remembers.
+	at, isFixed, _ := config.ParseMoment(s.settings.String("branch.at"), s.run.cfg.Now().Local())
+	if isFixed && at.UnixMilli() != p.AtMs {
 		return other("branch.at", s.settings.String("branch.at"))
 	}
 	if pattern := s.settings.String(config.BranchTopics); pattern != "" && pattern != p.Pattern {

@@ -56,6 +56,7 @@ type cluster struct {
 	hasRaft       atomic.Bool // for goroutines that start earlier
 	hasQuorum     atomic.Bool // likewise
 	isConfirmed   atomic.Bool // see confirmBootstrap
+	hasServed     atomic.Bool // the start is complete
 	startedEmpty  bool
 	isInZooKeeper bool // see registerInZooKeeper
 	kafkaReports  brokerReports
@@ -198,7 +199,10 @@ func (cl *cluster) discover(ctx context.Context) (*bootstrap.Founding, error) {
 		return nil, err
 	}
 	if awaited, members := cl.lineage.Awaited(); awaited.ID != "" && f.How != raft.Never { // they have left ZooKeeper since
-		return nil, &lineage.Departure{To: awaited, IsEmpty: true, Join: members, Evidence: "it knows of a member"}
+		if err := cl.storage.dirs.MarkConfirmed(); err != nil { // the claim has no files that the next run must set aside
+			return nil, err
+		}
+		return nil, &lineage.Rejoin{To: awaited, IsEmpty: true, Join: members, Evidence: "it knows of a member"}
 	}
 	cl.settings = f.Settings
 	cl.clusterID = f.ClusterID

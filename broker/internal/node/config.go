@@ -49,7 +49,7 @@ type Config struct {
 	Witness raft.Witness   // may be nil
 	Tap     *trace.Tap     // gets the requests; may be nil
 
-	Departure *lineage.Departure // with which the previous run has ended, or nil
+	Rejoin *lineage.Rejoin // with which the previous run has ended, or nil
 }
 
 // randomSource implements controller.Rand.

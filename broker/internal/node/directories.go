@@ -24,7 +24,8 @@ func (cl *cluster) recordStorage(ctx context.Context, img *controller.Image) err
 		stored := img.Storage(cl.nodeID)
 		return stored.Equal(want) || isAlone && len(stored.Dirs) == 0 && !cl.raft.HasPeers()
 	}
-	for !isDone(img) {
+	// A controller that was only cut off may rejoin without any other change. This one voids controller.SilentDirNames.
+	for cl.settings.IsSet(controller.LostDirsConfig) || !isDone(img) {
 		err := cl.quorum.RecordStorage(ctx, want)
 		if err == nil {
 			break
@@ -33,8 +34,7 @@ func (cl *cluster) recordStorage(ctx context.Context, img *controller.Image) err
 			return fmt.Errorf("cannot record this node's directories in the metadata: %w: %w", err, context.Cause(ctx))
 		}
 	}
-	// The controller may be of an earlier version, the image may be old, a second node may join, or the
-	// replicas may catch up.
+	// The image may be old, a second node may join, or the replicas may catch up.
 	cl.tasks.start(func() {
 		for img := img; cl.raft.WaitImage(cl.ctx, img.Offset+1) == nil; {
 			img = cl.raft.Image()

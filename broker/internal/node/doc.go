@@ -1,5 +1,5 @@
-// Package node is one run of a broker. It starts the packages below broker in order, in three parts
-// that own their state:
+// Package node is one run of a broker. It starts the other groups of broker/internal in order, in three
+// parts that own their state:
 //
 //   - storage has the directories and logs. It knows no other part.
 //   - cluster has the metadata quorum and the registration. It uses the storage.
@@ -11,4 +11,7 @@
 // recovery, health and metrics. So does the source of the node's first state (source.go).
 //
 // Start reading at Start in start.go.
+//
+// The group has what concerns a whole run: its fixtures, its restarts and the guard of its directories. It may
+// import all other groups of broker/internal except tests.
 package node

@@ -48,7 +48,7 @@ func (sv *serving) serveHealthChecks() {
 			_, _, hasController := cl.raft.Leader()
 			return !hasController
 		}
-		return !loadsData && (sv.cfg.Departure != nil || sv.zooKeeper.HasSeenClaim() ||
+		return !loadsData && (sv.cfg.Rejoin != nil || sv.zooKeeper.HasSeenClaim() ||
 			len(bootstrap.SeedsOf(ctx, settings, sv.endpoints).Others) > 0)
 	}
 	sv.tasks.start(func() {

@@ -28,12 +28,12 @@ type emptied struct {
 	plan        *recovery.Plan
 }
 
-// prepare lets the nodes that have summoned this one reach it.
+// prepare lets the nodes that have sent this one a join request reach it.
 func (e *emptied) prepare() {
 	e.began = time.Now()
 	e.next = e.began.Add(200 * time.Millisecond) // most nodes are admitted by then
 	e.remains.Store(&quorum.Remains{Node: -1, Emptied: true})
-	if d := e.cfg.Departure; d != nil && d.Node != nil {
+	if d := e.cfg.Rejoin; d != nil && d.Node != nil {
 		e.calls.SetCluster(d.To.ID, *d.Node) // Reverse streams need a cluster
 		e.logins.SetListenerKinds(func(address string) login.ListenerKind {
 			if slices.Contains(d.Join, address) && d.Listener != login.UnknownListener {
@@ -75,21 +75,9 @@ func (e *emptied) tryRecovery(ctx context.Context) (*bootstrap.Founding, error) 
 	if err := e.takeBack(awaited, controller.NewImage()); err != nil {
 		return nil, err
 	}
-	ask := func(logs bool) recovery.Ask {
-		return func(ctx context.Context, address string, image bool) (*quorum.Remains, error) {
-			r, err := quorum.PeekRemains(ctx, e.calls, address, image, logs)
-			if r != nil && r.Address == e.calls.Address() { // this node under another name
-				return nil, nil
-			}
-			return r, err
-		}
-	}
 	self := *e.remains.Load()
 	self.Address, self.Seeds = e.calls.Address(), members
-	plan, err := recovery.Automatic{
-		Request:    recovery.Request{Self: self, Settings: e.settings, NowMs: e.cfg.Now().UnixMilli(), Ask: ask(true), Standbys: func() []string { return nil }},
-		AskBriefly: ask(false), Adopt: e.adopt,
-	}.NewPlan(ctx)
+	plan, err := e.planRecovery(ctx, self, e.adopt)
 	// Other nodes may be about to start, or to yield.
 	if lost, ok := errors.AsType[*lineage.LostQuorumError](err); ok && time.Since(e.began) > 5*time.Second {
 		e.lineage.Report(lost)
@@ -102,6 +90,25 @@ func (e *emptied) tryRecovery(ctx context.Context) (*bootstrap.Founding, error) 
 	e.plan = plan
 	return &bootstrap.Founding{Settings: e.settings.WithNodeID(plan.NodeID, "the cluster"), ClusterID: plan.ClusterID, How: raft.Never,
 		Recovery: &plan.Orders[0].Recovery}, nil
+}
+
+// planRecovery compares the running nodes, for an emptied node or a survivor. See recovery.Automatic.
+func (cl *cluster) planRecovery(
+	ctx context.Context, self quorum.Remains, adopt func(raft.Copy, *controller.Image) quorum.Remains,
+) (*recovery.Plan, error) {
+	ask := func(logs bool) recovery.Ask {
+		return func(ctx context.Context, address string, image bool) (*quorum.Remains, error) {
+			r, err := quorum.PeekRemains(ctx, cl.calls, address, image, logs)
+			if r != nil && r.Address == cl.calls.Address() { // this node under another name
+				return nil, nil
+			}
+			return r, err
+		}
+	}
+	return recovery.Automatic{
+		Request:    recovery.Request{Self: self, Settings: cl.settings, NowMs: cl.cfg.Now().UnixMilli(), Ask: ask(true), Standbys: func() []string { return nil }},
+		AskBriefly: ask(false), Adopt: adopt,
+	}.NewPlan(ctx)
 }
 
 // adopt takes this node's place in the newest metadata, whose users and ACLs let it accept the other members' calls.

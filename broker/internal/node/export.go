@@ -17,8 +17,10 @@ import (
 	"weir/broker/internal/remote/tier"
 	"weir/broker/internal/replication/partition"
 	"weir/broker/internal/replication/replica"
+	"weir/broker/internal/request/coordinators"
 	"weir/controller"
 	"weir/controller/raft"
+	"weir/internal/sys/workdir"
 	"weir/protocol"
 )
 
@@ -177,7 +179,7 @@ func (x *exporter) export(ctx context.Context) (*Exported, error) {
 		if err := d.Finish(owner, its, st.cfg.Now().UnixMilli()); err != nil {
 			return nil, err
 		}
-		path, err := filepath.Abs(d.Path()) // Kafka has another working directory
+		path, err := workdir.Abs(d.Path()) // Kafka has another working directory
 		if err != nil {
 			return nil, err
 		}
@@ -258,9 +260,15 @@ func (x *exporter) copyPartition(ctx context.Context, job exportJob, buf *[]byte
 		return err
 	}
 	defer to.Abandon()
-	start, end, err := x.stored.Copy(ctx, job.topic.Name, job.id, buf, func(batches []byte) (int64, error) {
-		err := to.Append(batches)
+	limiter := coordinators.NewPositionLimiter(x.own, job.id) // Kafka's metadata, as in x.image, has no recoveries
+	start, end, err := x.stored.Copy(ctx, job.topic.Name, job.id, buf, func(batches []byte) (_ int64, err error) {
 		done := x.done.Add(int64(len(batches)))
+		if limiter != nil {
+			if batches, err = limiter.Limit(batches); err != nil {
+				return 0, err
+			}
+		}
+		err = to.Append(batches)
 		if x.to.Progress != nil {
 			x.to.Progress(done, max(done, x.total.Load()))
 		}

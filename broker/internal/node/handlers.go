@@ -46,7 +46,7 @@ func (sv *serving) startCoordinators(isBroker bool) {
 	sv.api.Txns, sv.api.TxnVerifier = sv.txns, sv.txns
 	if isBroker {
 		settler := coordinators.NewSettler(c, sv.groups, sv.txns, sv.askCoordinator)
-		sv.api.HoldsMarker = settler.HoldsMarker
+		sv.api.HoldsTxn = settler.Holds
 		sv.cluster.raft.Subscribe(settler.Apply)
 		sv.cluster.raft.Subscribe(sv.groups.Apply)
 		sv.cluster.raft.Subscribe(sv.txns.Apply)

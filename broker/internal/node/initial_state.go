@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"log/slog"
 	"os"
-	"path/filepath"
 	"slices"
 	"time"
 
@@ -16,6 +15,7 @@ import (
 	"weir/broker/internal/replication/replica"
 	"weir/config"
 	"weir/controller"
+	"weir/internal/sys/workdir"
 	"weir/protocol"
 )
 
@@ -32,7 +32,7 @@ func (s *initialState) readFixtures(settings *config.Static, now time.Time, log 
 	if s.dir = settings.String("fixtures"); s.dir == "" {
 		return nil
 	}
-	path, err := filepath.Abs(s.dir)
+	path, err := workdir.Abs(s.dir)
 	if err != nil {
 		return fmt.Errorf("fixtures in %s: %w", s.dir, err)
 	}

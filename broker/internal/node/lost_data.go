@@ -15,13 +15,13 @@ import (
 
 func (st *storage) aside() datadir.Aside { return datadir.Aside{FS: st.cfg.FS, Settings: st.settings} }
 
-// setDataAside carries out the departure of the previous run, or one that was interrupted.
+// setDataAside prepares the rejoin with which the previous run has ended, or one that was interrupted.
 func (st *storage) setDataAside() error {
 	err := st.aside().Finish()
 	// A node claims its directories before it has any metadata.
-	if d := st.cfg.Departure; d != nil && d.IsEmpty && !st.aside().IsClaimedByOther(d.To.ID) {
+	if d := st.cfg.Rejoin; d != nil && d.IsEmpty && !st.aside().IsClaimedByOther(d.To.ID) {
 		st.log.Info("this empty node starts over", "reason", d.Evidence)
-	} else if d != nil && err == nil {
+	} else if d != nil && d.Plan == nil && err == nil {
 		var path string
 		var tookBack bool
 		if path, tookBack, err = st.aside().Exchange(d.From.Key(), d.To.Key(), st.cfg.Now()); err == nil {
@@ -64,7 +64,7 @@ func (cl *cluster) takeBack(c lineage.Cluster, img *controller.Image) error {
 		return err
 	}
 	_, members := cl.lineage.Awaited()
-	return &lineage.Departure{To: c, Join: members, Evidence: "the cluster that this node had left has returned"}
+	return &lineage.Rejoin{To: c, Join: members, Evidence: "the cluster that this node had left has returned"}
 }
 
 // openLineage lets the nodes of any cluster ask what this node has, from before it has found its own.
@@ -76,7 +76,7 @@ func (cl *cluster) openLineage() {
 		state = lineage.Unknown
 	}
 	c := lineage.Config{Settings: cl.cfg.Settings, Calls: cl.calls, State: state, HasLogs: cl.storage.dirs.LostDisk(),
-		Departure: cl.cfg.Departure, AreExpendable: true, Seeds: cl.configuredSeeds, End: cl.endRun, Now: cl.cfg.Now, Log: cl.log}
+		Rejoin: cl.cfg.Rejoin, AreExpendable: true, Seeds: cl.configuredSeeds, End: cl.endRun, Now: cl.cfg.Now, Log: cl.log}
 	if c.HasLogs {
 		c.LogsOf = cl.storage.dirs.ClusterID()
 	}
@@ -98,6 +98,7 @@ func (cl *cluster) configuredSeeds() []string {
 
 func (cl *cluster) attachLineage() {
 	q := lineage.Quorum{Node: cl.raft, ID: cl.nodeID, Seeds: cl.watcher.Seeds, IsAbsent: cl.quorum.IsAbsent,
+		HasLogs: cl.storage.hasLogs, OnSilence: cl.watchSilence(),
 		HasMarks: slices.ContainsFunc(cl.marks.Get(), func(m controller.Mark) bool { return m.Offset > 0 })}
 	q.HasSetAside = func(c lineage.Cluster) bool {
 		kept, _ := cl.storage.aside().Latest(c.Key()) // any error: the node stays

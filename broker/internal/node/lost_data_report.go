@@ -2,11 +2,14 @@ package node
 
 import (
 	"errors"
+	"path/filepath"
 	"slices"
 	"time"
 
 	"weir/broker/datadir"
 	"weir/controller"
+	"weir/controller/raft"
+	"weir/internal/sys/direntry"
 	"weir/internal/sys/steady"
 	"weir/wal"
 )
@@ -31,7 +34,8 @@ func (cl *cluster) reportLostData() {
 		cl.log.Info("lost.data.policy=" + string(policy) + ": " + meaning)
 	}
 	aside := cl.storage.aside()
-	paths, err := aside.List() // an unreadable directory is reported as offline
+	list := listUsedData(aside)
+	paths, err := list() // an unreadable directory is reported as offline
 	if len(paths) == 0 {
 		cl.setAside.Store(measureSetAside(aside, nil, err))
 		return
@@ -41,7 +45,7 @@ func (cl *cluster) reportLostData() {
 	cl.tasks.start(func() {
 		const interval, roundsPerWalk = 5 * time.Second, 12 // a walk stats every file
 		for round := 0; ; round++ {
-			paths, err := aside.List()
+			paths, err := list()
 			if round%roundsPerWalk == 0 || !slices.Equal(paths, cl.setAside.Load().paths) {
 				cl.setAside.Store(measureSetAside(aside, paths, err))
 			}
@@ -50,6 +54,25 @@ func (cl *cluster) reportLostData() {
 			}
 		}
 	})
+}
+
+// listUsedData returns aside.List without the clusters that had no topics, ACLs or users, such as those that a recreated
+// voter bootstraps before it meets the other nodes. Nobody needs to be warned of their few kilobytes.
+func listUsedData(aside datadir.Aside) func() ([]string, error) {
+	unused := map[string]bool{}
+	paths, _ := aside.List() // the result returns the error
+	for _, path := range paths {
+		// Any error: unreadable is not unused. Only the path in metadata.log.dir has metadata.
+		if stored, err := raft.ReadCopy(filepath.Join(path, direntry.Metadata), true); err == nil && !stored.Rejoining {
+			if img, err := stored.Image(); err == nil && img.ClusterID != "" && img.IsUnused() {
+				unused[filepath.Base(path)] = true
+			}
+		}
+	}
+	return func() ([]string, error) {
+		paths, err := aside.List()
+		return slices.DeleteFunc(paths, func(path string) bool { return unused[filepath.Base(path)] }), err
+	}
 }
 
 // measureSetAside takes the results of aside.List. An unreadable directory neither hides the others' bytes, nor counts as empty.

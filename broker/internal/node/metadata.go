@@ -109,7 +109,7 @@ func (cl *cluster) startMetadata(ctx context.Context, discovered *bootstrap.Foun
 func (cl *cluster) startNode(discovered *bootstrap.Founding, first []controller.Record) (*raft.Node, error) {
 	dir := cl.storage.dirs.MetadataDir()
 	if !cl.storage.dirs.HasMetadata() {
-		if err := cl.recovery.SaveFS(cl.cfg.MetadataFS, cl.storage.dirs.MetadataPath()); err != nil {
+		if err := cl.recovery.Save(cl.cfg.MetadataFS, cl.storage.dirs.MetadataPath()); err != nil {
 			return nil, err
 		}
 	}

@@ -30,7 +30,7 @@ const awaitNodes = 15 * time.Second
 // announcePause is the time between two calls of a standby to a node.
 const announcePause = 250 * time.Millisecond
 
-// Recover implements broker.Config.RecoverWith.
+// Recover implements broker.Config.Recover.
 func (c Config) Recover(ctx context.Context, o recovery.Options, confirm func(recovery.Summary) error) (err error) {
 	n := newNode(c)
 	defer func() { err = errors.Join(err, n.stop()) }()

@@ -32,6 +32,12 @@ func (cl *cluster) readRemains(ctx context.Context, image bool) (r quorum.Remain
 	return r, nil
 }
 
+// hasLogs reports whether the open directories have any log, or may have one that cannot be read.
+func (st *storage) hasLogs() bool {
+	logs, unreadable := st.replicas.Inventory()
+	return len(logs)+len(unreadable) > 0
+}
+
 // readBriefRemains reads what decides whether the cluster recovers without a command.
 func (cl *cluster) readBriefRemains(_ context.Context, image bool) (quorum.Remains, error) {
 	r, err := cl.readMetadataRemains(true)
@@ -66,7 +72,8 @@ func (cl *cluster) describeRemains() quorum.Remains {
 	dirs := cl.storage.dirs
 	r := quorum.Remains{
 		Node: cl.nodeID, ClusterID: dirs.ClusterID(), Address: cl.calls.Address(), Directory: dirs.MetadataID().String(),
-		Seeds: cl.seeds(), Marks: dirs.Marks(), Settles: true,
+		Seeds: cl.seeds(), Marks: dirs.Marks(), Settles: true, KeepsTxns: true, HasServed: cl.hasServed.Load(),
+		Recovers: cl.settings.HasRole("controller"),
 	}
 	if !cl.settings.HasRole("broker") {
 		return r
@@ -108,10 +115,10 @@ func (cl *cluster) obey(o recovery.Order) error {
 	if err := cl.storage.replicas.Relocate(o.Relocations); err != nil {
 		return err
 	}
-	if err := o.Recovery.SaveFS(cl.cfg.MetadataFS, dirs.MetadataPath()); err != nil {
+	if err := o.Recovery.Save(cl.cfg.MetadataFS, dirs.MetadataPath()); err != nil {
 		return err
 	}
-	if err := raft.RebuildFS(cl.cfg.MetadataFS, dirs.MetadataPath(), img, o.Metadata.Servers, cl.log, cl.cfg.Now()); err != nil {
+	if err := raft.Rebuild(cl.cfg.MetadataFS, dirs.MetadataPath(), img, o.Metadata.Servers, cl.log, cl.cfg.Now()); err != nil {
 		return err
 	}
 	return dirs.Recovered(img.ClusterID)

@@ -40,10 +40,10 @@ func (cl *cluster) storedListeners(stored raft.Copy, others login.ListenerKind) 
 	}
 }
 
-// listenerAt also knows the node whose summons this one has followed, which may not have registered again yet. Until the
+// listenerAt also knows the node whose join request this one has followed, which may not have registered again yet. Until the
 // leader has sent the members, it does not guess for the other addresses that it has learned by joining.
 func (cl *cluster) listenerAt(address string) login.ListenerKind {
-	kind, d := cl.watcher.ListenerAt(address), cl.cfg.Departure
+	kind, d := cl.watcher.ListenerAt(address), cl.cfg.Rejoin
 	switch {
 	case kind != login.UnknownListener || d == nil:
 	case slices.Index(d.Join, address) == 0:

@@ -90,6 +90,9 @@ func (s *startup) openLogs() error {
 		return err
 	}
 	s.storage.beginBucketCheck()
+	if err := s.cluster.recoverAsSurvivor(); err != nil {
+		return err
+	}
 	return s.cluster.emptied.recover()
 }
 
@@ -161,6 +164,7 @@ func (s *startup) serve() error {
 		return err
 	}
 	s.storage.dirs.AwaitStamps()
+	s.cluster.hasServed.Store(true)
 	s.serving.serveClients(s.settings.HasRole("broker"))
 	s.storage.tiered.Start()
 	s.serving.server.LogLimits()

@@ -78,6 +78,9 @@ func (st *storage) readDirs() error {
 }
 
 func (st *storage) inspectDirs() (err error) {
+	if err := datadir.JoinSplit(st.cfg.FS, st.settings, st.log); err != nil {
+		return err
+	}
 	if err := st.setDataAside(); err != nil {
 		return err
 	}

@@ -10,6 +10,7 @@ import (
 	"weir/broker/internal/cluster/meeting"
 	"weir/controller"
 	"weir/controller/raft"
+	"weir/internal/report/audit"
 )
 
 // openZooKeeper prepares the use of ZooKeeper. The brokers of a broker.Cluster already know each other.
@@ -74,6 +75,16 @@ func (cl *cluster) confirmBootstrap(ctx context.Context) error {
 // CanImportUsers is false until the cluster is confirmed, because a first start can still reset or discard it.
 func (cl *cluster) CanImportUsers() bool { return cl.isConfirmed.Load() && cl.raft.Serving() }
 
+// IsConfirmed implements meeting.Importer.
+func (cl *cluster) IsConfirmed() bool { return cl.isConfirmed.Load() }
+
+// HasUser reports whether a user has a SCRAM credential.
+func (cl *cluster) HasUser(name string) bool {
+	_, has256 := cl.raft.Image().SCRAMCredential(name, 1)
+	_, has512 := cl.raft.Image().SCRAMCredential(name, 2)
+	return has256 || has512
+}
+
 // ImportUser commits a batch that has only SCRAM credentials.
 func (cl *cluster) ImportUser(ctx context.Context, batch []byte) error {
 	_, records, err := controller.DecodeBatch(batch)
@@ -81,17 +92,27 @@ func (cl *cluster) ImportUser(ctx context.Context, batch []byte) error {
 		return err
 	}
 	var name string
+	var events []audit.Event
 	for _, r := range records {
 		user, ok := r.(*controller.SCRAMRecord)
 		if !ok || user.Name == "" || user.Mechanism != 1 && user.Mechanism != 2 {
 			return errors.New("it is not a credential for SCRAM-SHA-256 or SCRAM-SHA-512")
 		}
 		name = user.Name
+		events = append(events, audit.Event{Listener: "zookeeper", Operation: "AlterUserScramCredentials",
+			Resource: audit.Resource("User", name), Detail: fmt.Sprint("set=SCRAM-SHA-", 256*int(user.Mechanism))})
 	}
 	if cl.raft.Image().Feature(controller.SecurityVersion) == 0 {
 		records = slices.Insert(records, 0, controller.Record(&controller.FeatureLevelRecord{Name: controller.SecurityVersion, Level: 1}))
 	}
-	if err := cl.raft.Propose(ctx, records...); err != nil {
+	err = cl.raft.Propose(ctx, records...)
+	for _, e := range events {
+		if err != nil { // a later leader can still commit the records
+			e.Result, e.Reason = audit.Unknown, err.Error()
+		}
+		cl.audit.Change(e)
+	}
+	if err != nil {
 		return fmt.Errorf("user %q: %w", name, err)
 	}
 	cl.log.Info("imported SCRAM credentials from ZooKeeper", "user", name)
@@ -100,7 +121,7 @@ func (cl *cluster) ImportUser(ctx context.Context, batch []byte) error {
 
 // discardUnconfirmed empties a starting node whose last run has bootstrapped a cluster without confirming it.
 func (st *storage) discardUnconfirmed() error {
-	if d := st.cfg.Departure; !st.starts || d != nil && !d.IsEmpty { // a departure sets the cluster aside itself
+	if d := st.cfg.Rejoin; !st.starts || d != nil && !d.IsEmpty { // a rejoin sets the cluster aside itself
 		return nil
 	}
 	path, err := st.aside().DiscardUnconfirmed(st.cfg.Now(), mayHaveServed)

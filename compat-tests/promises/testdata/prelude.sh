@@ -66,7 +66,5 @@ http() {
     --write-out '%{stderr}%{http_code} %{content_type}\n' 2>&1 >&4 | sed '/^curl:/d; s/;.*//' >>"$OUT/status"
 } 4>&1
 
-pages() { for url; do http GET "$url" || return; done; }
-
 # measured FIELD|FIELD... replaces the numbers of JSON fields that differ between runs.
 measured() { sed -E "s/(\"($1)\": ?)[0-9]+/\10/g"; }

@@ -4,8 +4,9 @@ import (
 	"context"
 	"errors"
 	"testing"
-	"testing/synctest"
 	"time"
+
+	"weir/internal/testkit/synctest"
 )
 
 func TestStepsExtendAllTimeouts(t *testing.T) {

@@ -6,8 +6,9 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
+
+	"weir/internal/testkit/synctest"
 )
 
 // deadlines is a response that notes the deadlines of its connection.

@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/binary"
 	"errors"
-	"fmt"
 	"net"
 	"os"
 	"time"
@@ -33,14 +32,9 @@ type Poll struct {
 	// IsOutdated, if set, tells whether to end the wait. Call Conn.Wake when it becomes true. It has
 	// no effect once the response has begun.
 	IsOutdated func() bool
-	// Interrupter is sent to end the wait, and its small response is discarded. If it is nil, the poll
-	// fails with ErrAbandoned instead, but no earlier than Grace after its start.
+	// Interrupter is sent to end the wait, and its small response is discarded. IsOutdated requires it.
 	Interrupter kmsg.Request
-	Grace       time.Duration
 }
-
-// ErrAbandoned means that this side has given up an outdated Poll, and with it the connection.
-var ErrAbandoned = fmt.Errorf("the request is outdated: %w", net.ErrClosed)
 
 // Timing describes how a response arrived.
 type Timing struct {
@@ -140,15 +134,10 @@ func (c *Conn) awaitSize(p *Poll, began time.Time) (size int, err error) {
 	c.setWakeable(true)
 	defer c.setWakeable(false)
 	for {
-		switch {
-		case p.IsOutdated == nil || c.unread || c.reader.Buffered() > 0 || !p.IsOutdated():
-		case p.Interrupter != nil:
+		mayInterrupt := p.IsOutdated != nil && !c.unread && c.reader.Buffered() == 0
+		if mayInterrupt && p.IsOutdated() {
 			err = c.send(p.Interrupter, p.Timeout-time.Since(began))
 			c.unread = true
-		case time.Since(began) < p.Grace:
-			err = c.nc.SetReadDeadline(began.Add(min(p.Grace, p.Timeout)))
-		default:
-			err = ErrAbandoned
 		}
 		if err != nil {
 			return 0, err

@@ -7,26 +7,24 @@ import (
 	"os"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/sys/budget"
+	"weir/internal/testkit/synctest"
 )
 
-// Each poll has no Interrupter, as with a leader of an earlier release. Times are virtual seconds.
+// An outdated poll still waits for its response. Times are virtual seconds.
 func TestPollEndsOnlyInSilence(t *testing.T) {
 	for name, tc := range map[string]struct {
 		outdatedAt, respondsAt, eachByte, endsAt time.Duration
 		want                                     error
 	}{
-		"outdated while waiting":    {5, 9, 0, 5, ErrAbandoned},
-		"outdated within the grace": {1, 9, 0, 3, ErrAbandoned},
-		"response on its way":       {1, 2, 0, 2, nil},
-		"slow response":             {5, 4, 7, 32, nil},
-		"stalled response":          {99, 4, 11, 14, os.ErrDeadlineExceeded},
-		"no response":               {99, 11, 0, 10, os.ErrDeadlineExceeded},
+		"outdated while waiting": {5, 9, 0, 9, nil},
+		"slow response":          {5, 4, 7, 32, nil},
+		"stalled response":       {99, 4, 11, 14, os.ErrDeadlineExceeded},
+		"no response":            {99, 11, 0, 10, os.ErrDeadlineExceeded},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -48,7 +46,7 @@ func TestPollEndsOnlyInSilence(t *testing.T) {
 				time.AfterFunc(tc.outdatedAt*time.Second, func() { outdated.Store(true); c.Wake() })
 				began := time.Now()
 				_, err := c.Poll(&Poll{Request: kmsg.NewPtrFetchRequest(), Memory: budget.NewPool("test", 100, ""),
-					Timeout: 10 * time.Second, IsOutdated: outdated.Load, Grace: 3 * time.Second}, func([]byte) error { return nil })
+					Timeout: 10 * time.Second, IsOutdated: outdated.Load, Interrupter: kmsg.NewPtrFetchRequest()}, func([]byte) error { return nil })
 				if !errors.Is(err, tc.want) || time.Since(began) != tc.endsAt*time.Second {
 					t.Errorf("after %v: %v", time.Since(began), err)
 				}

@@ -1,10 +1,12 @@
 package zookeeper
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
 	"net"
+	"net/url"
 	"slices"
 	"strconv"
 	"time"
@@ -50,4 +52,31 @@ func kafkaRegistration(b Broker) ([]byte, error) {
 	}
 	fields["endpoints"], fields["listener_security_protocol_map"] = endpoints, protocols
 	return json.Marshal(fields)
+}
+
+// KafkaUsers returns the users for which Kafka's own tool has stored SCRAM credentials in /config/users, and only
+// reads. It asks isNew about each name first, so that a caller can skip those that it knows.
+func (s *Session) KafkaUsers(ctx context.Context, isNew func(name string) bool) (users []string, err error) {
+	dir := s.root + "/config/users"
+	err = s.do(ctx, func() error {
+		znodes, _, err := s.zk.Children(dir)
+		if errors.Is(err, zk.ErrNoNode) {
+			return nil
+		}
+		for _, znode := range znodes {
+			name, invalid := url.PathUnescape(znode) // Kafka's Sanitizer
+			if invalid != nil || !isNew(name) {
+				continue
+			}
+			// Other entries have only quotas. An ACL hides which kind this is.
+			if data, _, err := s.zk.Get(dir + "/" + znode); bytes.Contains(data, []byte(`"SCRAM-SHA-`)) || errors.Is(err, zk.ErrNoAuth) {
+				users = append(users, name)
+			} else if err != nil && !errors.Is(err, zk.ErrNoNode) {
+				return err
+			}
+		}
+		return err
+	})
+	slices.Sort(users)
+	return users, err
 }

@@ -12,10 +12,10 @@ import (
 )
 
 const (
-	lintDir = "internal/lint"
+	lintDir = "internal/repo/lint"
 	// The tests of virtualDir need virtualTag. Other packages do not get it, because it would
 	// compile franz-go and its importers a second time.
-	virtualDir, virtualTag = "testing/internal/virtual", "synctests"
+	virtualDir, virtualTag = "broker/internal/tests/virtual", "synctests"
 )
 
 // languages are the directories of testing that testing/check lints and tests.

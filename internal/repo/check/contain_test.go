@@ -38,18 +38,18 @@ func TestStepLeavesNothing(t *testing.T) {
 			if canMount {
 				script += frozenDisk
 			}
-			write(t, "bin/node", script+"touch bin/ready\n"+map[string]string{
+			write(t, "bin/test-reset", script+"touch bin/ready\n"+map[string]string{
 				"exit":      "exit 1",
 				"timeout":   "kill -ALRM $(cut -d ' ' -f 6 /proc/$$/stat); wait", // timeout leads the session
 				"interrupt": "kill -TERM $GATE; wait",
 				"kill":      "kill -KILL $GATE; wait",
 			}[end])
 			// The output ends when the gate's jobs have exited.
-			out, err := exec.Command("sh", "-c", "GATE=$$ exec .ci/run node java").CombinedOutput()
+			out, err := exec.Command("sh", "-c", "GATE=$$ exec .ci/run reset node").CombinedOutput()
 			if _, missing := os.Stat("bin/ready"); err == nil || missing != nil {
 				t.Fatalf("the gate returned %v, and the step %v\n%s", err, missing, out)
 			}
-			if _, err := os.Stat("bin/ci/java.log"); (err == nil) != (end == "exit" || end == "timeout") {
+			if _, err := os.Stat("bin/ci/node.log"); (err == nil) != (end == "exit" || end == "timeout") {
 				t.Errorf("the log of the next step: %v\n%s", err, out)
 			}
 			pids, err := os.ReadFile("bin/pids")

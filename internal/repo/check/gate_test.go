@@ -52,23 +52,22 @@ func wantRun(t *testing.T, want string, status int, args ...string) string {
 	return out
 }
 
-func TestGateRunsEverythingOnceAndLintFirst(t *testing.T) {
+func TestGateRunsEverythingOnceAfterLint(t *testing.T) {
 	enterGate(t)
 	steps, _ := gate(t, 0, "--list")
 	write(t, "bin/lint", "echo unused variable; exit 1")
 	write(t, "bin/test-faults", "printf -- '--- FAIL: TestFaults (1s)\\nFAIL\\tfaults\\n'; exit 1")
+	wantText(t, wantRun(t, "alerts lint", 1), "unused variable", "failed: lint", "not run: test race")
+
+	must(t, os.Remove("bin/lint"))
 	out, ran := gate(t, 1)
 	// The lint step has two targets.
 	if ran[0] != "lint" || len(ran) != len(strings.Fields(steps))+1 || len(slices.Compact(slices.Sorted(slices.Values(ran)))) != len(ran) {
 		t.Errorf("ran %q for the steps %q", ran, steps)
 	}
-	before, _, _ := strings.Cut(out, "== test passed")
-	wantText(t, before, "unused variable")
-	_, summary, _ := strings.Cut(out, "failed: lint")
-	wantText(t, summary, "failed: faults", "faults: TestFaults")
+	wantText(t, out, "failed: faults", "faults: TestFaults")
 
-	must(t, os.Remove("bin/lint"))
-	wantRun(t, "alerts lint test-faults", 1, "--resume")
+	wantRun(t, "test-faults", 1, "--resume")
 	must(t, os.Remove("bin/test-faults"))
 	wantText(t, wantRun(t, "test-faults", 0, "--resume"), "all passed")
 }
@@ -100,7 +99,7 @@ func TestGateResumesOnlyTheSameTree(t *testing.T) {
 	resume("node")
 	wantRun(t, "test-virtual", 0, "virtual")
 	commit(t)
-	wantRun(t, "node", 0, "--resume", "node", "virtual") // it installs from the last commit
+	wantRun(t, "", 0, "--resume", "node", "virtual")
 	write(t, "untracked", "2")
 	resume("node")
 	must(t, os.Remove("untracked"))
@@ -121,9 +120,9 @@ func TestGateResumesOnlyTheSameTree(t *testing.T) {
 	resume("node")
 
 	// Nor has one that ran between an edit and its reversal.
-	write(t, "bin/node", "touch edited")
-	write(t, "bin/java", "rm edited")
-	wantText(t, wantRun(t, "java node", 1, "node", "java"), "the tree has changed")
+	write(t, "bin/test-reset", "touch edited")
+	write(t, "bin/node", "rm edited")
+	wantText(t, wantRun(t, "node test-reset", 1, "reset", "node"), "the tree has changed")
 	must(t, os.RemoveAll("bin"))
 	resume("node")
 

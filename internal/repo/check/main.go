@@ -5,8 +5,8 @@
 // It does not test the packages that merely import a changed one: that would be most of make test
 // after most changes. Its last lines say what it has left out.
 //
-// changes.go finds the packages, tests.go finds the tests, and repeat.go repeats them. With -using,
-// it only selects tests for make test-skipped: see using.go.
+// changes.go finds the packages, tests.go finds the tests, repeat.go repeats them, and suites.go
+// names the soak's suites. With -using, it only selects tests for make test-skipped: see using.go.
 package main
 
 import (
@@ -98,13 +98,10 @@ func (c *checker) noteOmissions(diff *changes) {
 	if diff.outside > 0 {
 		c.notRun = append(c.notRun, fmt.Sprintf("tests that read changed files outside the packages (%d): use make test", diff.outside))
 	}
-	var suites []string
 	for _, b := range batches(diff.importers) {
 		others := 0
 		for _, p := range b.packages {
-			if p.suite() != "" {
-				suites = append(suites, p.suite())
-			} else {
+			if p.suite() == "" {
 				others++
 			}
 		}
@@ -119,8 +116,8 @@ func (c *checker) noteOmissions(diff *changes) {
 		}
 		c.notRun = append(c.notRun, fmt.Sprintf("packages in %s that import a changed one (%d): use %s", what, others, advice))
 	}
-	if len(suites) > 0 {
-		c.notRun = append(c.notRun, fmt.Sprintf("suites that import a changed package: use make soak SUITES='%s'", strings.Join(suites, " ")))
+	if suites := diff.touchedSuites(); len(suites) > 0 {
+		c.notRun = append(c.notRun, fmt.Sprintf("the soak suites that this change touches: use make soak SUITES='%s'", strings.Join(suites, " ")))
 	}
 }
 
@@ -138,9 +135,7 @@ func (c *checker) lint(packages []goPackage) {
 func (c *checker) test(packages []goPackage) (passed []goPackage) {
 	var tested []goPackage
 	for _, p := range packages {
-		if suite := p.suite(); len(p.testFiles) > 0 && suite != "" {
-			c.notRun = append(c.notRun, fmt.Sprintf("the suite %s: use make soak SUITES=%s", p.dir, suite))
-		} else if len(p.testFiles) > 0 {
+		if len(p.testFiles) > 0 && p.suite() == "" {
 			tested = append(tested, p)
 		}
 	}

@@ -77,7 +77,7 @@ func project() map[string]string {
 		".gitignore":                       "ignored.go\n",
 		"Makefile":                         "gofmt:\ngolangci:\n\t@echo linted $(MODULE): $(LINTED); test ! -e lint-error\n",
 		"go.mod":                           "module m\n",
-		"internal/lint/doc.go":             "package lint\n",
+		"internal/repo/lint/doc.go":        "package lint\n",
 		"a/a.go":                           "package a\n",
 		"a/testdata/in.txt":                "",
 		"a/sub/sub.go":                     "package sub\n",
@@ -171,7 +171,7 @@ func TestThirdRoundFails(t *testing.T) {
 	wantText(t, runCheck(checker{rounds: 20}),
 		"linted .: ./c\n", "linted compat-tests: ./tools\n", "c: TestSkips TestThirdRoundFails\n",
 		"not run: TestSkips/row of c", "not run: c/c_plan9.go", "outside the packages (1)",
-		"not run: rounds 2 to 20", "use make soak SUITES=tools", "\npassed\n")
+		"not run: rounds 2 to 20", "use make soak SUITES='install platforms tools'", "\npassed\n")
 
 	must(t, os.Remove("c/runs"))
 	write(t, "lint-error", "")

@@ -15,7 +15,7 @@ const anyError = "any error:"
 func absenceProblems(t *tree) []string {
 	var out []string
 	for _, f := range t.files {
-		if f.test() || hasAnyPrefix(f.path, []string{"compat-tests/", "bench/", "testing/", "wal/vfs/"}) {
+		if f.test() || hasAnyPrefix(f.path, []string{"compat-tests/", "bench/", "testing/", "wal/vfs/", "internal/testkit/", "broker/internal/tests/"}) {
 			continue
 		}
 		check := func(s ast.Stmt, scope ast.Node) {

@@ -26,7 +26,7 @@ const (
 const compatibilityHead = `# Compatibility with Kafka
 
 <!-- Generated from broker/internal/request/api.Table, protocol.APIs, config's tables and the comments that say "%s".
-     Regenerate: go test ./internal/lint -run TestCompatibility -rewrite -->
+     Regenerate: go test ./internal/repo/lint -run TestCompatibility -rewrite -->
 
 Weir speaks the protocol of Kafka 4.4. An API that Weir serves has the same versions as in Kafka.
 An API that Weir does not serve is missing in ApiVersions, and Weir closes a connection that uses it,
@@ -237,7 +237,7 @@ func TestCompatibility(t *testing.T) {
 		return
 	}
 	if got := string(tr.texts[compatibilityPage]); got != want {
-		t.Errorf("%s is out of date at %q: run go test ./internal/lint -run TestCompatibility -rewrite and review the changes", compatibilityPage, firstDifference(got, want))
+		t.Errorf("%s is out of date at %q: run go test ./internal/repo/lint -run TestCompatibility -rewrite and review the changes", compatibilityPage, firstDifference(got, want))
 	}
 }
 

@@ -55,7 +55,7 @@ func quoteProblems(t *tree) []string {
 		code := fence.FindAllString(text, -1)
 		for _, m := range codeSpan.FindAllStringSubmatch(prose, -1) {
 			code = append(code, m[1])
-			if p := m[1]; isPath(t, p) && !exists(p) && !(!strings.Contains(p, "/") && bases[p]) {
+			if p := fullPath(t, doc, m[1]); isPath(t, p) && !exists(p) && !(!strings.Contains(p, "/") && bases[p]) {
 				out = append(out, fmt.Sprintf("%s: it mentions %s, which does not exist", doc, p))
 			}
 		}
@@ -74,6 +74,15 @@ func quoteProblems(t *tree) []string {
 	}
 	sort.Strings(out)
 	return out
+}
+
+// fullPath restores the prefix that the architecture page omits before the groups of the broker.
+func fullPath(t *tree, doc, p string) string {
+	const groups = "broker/internal/"
+	if first, _, nested := strings.Cut(p, "/"); doc == "docs/ARCHITECTURE.md" && nested && t.dirs[groups+first] {
+		return groups + p
+	}
+	return p
 }
 
 // isPath reports whether a code span names a file or folder of the repository: a Go or Markdown
@@ -200,7 +209,8 @@ func TestDocs(t *testing.T) {
 
 func TestDocsCanFail(t *testing.T) {
 	tr := tiny(t,
-		"docs/ARCHITECTURE.md", "# Architecture\n",
+		"docs/ARCHITECTURE.md", "# Architecture\n`request/api`, `request/gone`\n",
+		"broker/internal/request/api/a.go", "package api\n",
 		libraries, "| `example.com/a` | why |\n| `example.com/c` | nobody asks |\n| `example.com/b` |  |\n",
 		"go.mod", "module weir\nrequire (\nexample.com/a v1.0.0\nexample.com/b v1.0.0\nexample.com/c v1.0.0 // indirect\n)\n",
 		"wal/a.go", "package wal\nimport _ \"example.com/a\"\n",
@@ -216,7 +226,8 @@ func TestDocsCanFail(t *testing.T) {
 		"the Makefile has no target haste",
 		"the Makefile has no target it",
 		"the link to docs/gone.md is broken",
-		"there is no package ./cmd/gone")
+		"there is no package ./cmd/gone",
+		"it mentions broker/internal/request/gone,")
 	wantProblem(t, settingProblems(tiny(t, "docs/configuration.md", "| `listeners`, `log.retention.hours` | x |\n| `flush.messages`, `no.such` | `y` |\n")),
 		"there is no setting no.such")
 	wantProblem(t, placeProblems(tiny(t, "wal/a.go", "package wal\nfunc Open() {}\n", "docs/a.md",

@@ -39,6 +39,7 @@ var pure = map[string]bool{
 	"schema":                                       true,
 	"schema/serde":                                 true,
 	"schema/validate":                              true,
+	"broker/internal/cluster/lineage/decision":     true,
 	"security/acl":                                 true,
 }
 

@@ -1,6 +1,7 @@
 package lint
 
 import (
+	"cmp"
 	"fmt"
 	"go/ast"
 	"strings"
@@ -36,8 +37,8 @@ func sleepProblems(t *tree) []string {
 
 // bubbles returns the arguments of synctest.Test in f, whose code runs in a bubble.
 func (f *file) bubbles() []ast.Node {
-	local, ok := f.imports()["testing/synctest"]
-	if !ok {
+	local := cmp.Or(f.imports()["weir/internal/testkit/synctest"], f.imports()["testing/synctest"])
+	if local == "" {
 		return nil
 	}
 	var out []ast.Node

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"time"
+
+	"weir/internal/text/quantity"
 )
 
 // Drop is a commit that was not stored, because it refers to the log from before a reset.
@@ -42,7 +44,7 @@ func (r *Rules) addDrops(l *factList) {
 			Name: DroppedCommit, Group: x.Group, Topic: x.Topic, FirstSeen: e.first, LastSeen: e.last,
 			Instance: clientInstance(fmt.Sprintf("%d/%d", x.Index, x.Offset), x.Client),
 			Evidence: fmt.Sprintf("The broker did not store %s of offset %d in partition %d by %s, because %s.",
-				count(e.times, "commit"), x.Offset, x.Index, x.Client, e.reason),
+				quantity.Of(e.times, "commit"), x.Offset, x.Index, x.Client, e.reason),
 			Fix: "This is correct if the offset is from an earlier test. Otherwise send the commit after the reset has returned, " +
 				"without a leader epoch, and from a client with its own client id.",
 		})

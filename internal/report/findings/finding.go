@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"weir/internal/text/quantity"
 )
 
 // Name is the stable name of a kind of finding.
@@ -111,21 +113,13 @@ func Merge(all []Finding) []Finding {
 	return all
 }
 
-// count returns a number with its noun.
-func count[N int | int32 | int64](n N, noun string) string {
-	if n != 1 {
-		noun += "s"
-	}
-	return fmt.Sprintf("%d %s", n, noun)
-}
-
 // span returns a duration without needless precision.
 func span(d time.Duration) string {
 	switch {
 	case d >= 2*time.Minute:
-		return count(int64(d/time.Minute), "minute")
+		return quantity.Of(int64(d/time.Minute), "minute")
 	case d >= time.Second:
-		return count(int64(d/time.Second), "second")
+		return quantity.Of(int64(d/time.Second), "second")
 	}
 	return fmt.Sprintf("%d ms", d.Milliseconds())
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"weir/internal/report/grouphistory"
+	"weir/internal/text/quantity"
 )
 
 // Group is a group of consumers that has members.
@@ -89,7 +90,7 @@ func Uneven(g *Group) (all []Finding) {
 	return append(all, Finding{
 		Name: UnevenMembers, Severity: Notice, Group: g.ID, Instance: "idle", Fix: fix,
 		Evidence: fmt.Sprintf("No partition is assigned to %d of %s, such as %s; the subscribed topics have %s.",
-			idleCount, count(len(g.Members), "member"), idle, count(g.Partitions, "partition")),
+			idleCount, quantity.Of(len(g.Members), "member"), idle, quantity.Of(g.Partitions, "partition")),
 	})
 }
 

@@ -6,6 +6,8 @@ import (
 	"maps"
 	"slices"
 	"time"
+
+	"weir/internal/text/quantity"
 )
 
 // The group coordinator follows the position of a group in each partition that it reads. An
@@ -256,7 +258,7 @@ func total(amounts map[int32]int64) string {
 	for n := range maps.Values(amounts) {
 		sum += n
 	}
-	return count(sum, "record") + " in " + count(len(amounts), "partition")
+	return quantity.Of(sum, "record") + " in " + quantity.Of(len(amounts), "partition")
 }
 
 // checkLosses evaluates RetentionLoss for the client's Fetch requests. One from below the committed
@@ -350,7 +352,7 @@ func stuckFinding(group, topic string, all []stuckPartition) Finding {
 	}
 	p, others := all[0], ""
 	if len(all) > 1 {
-		others = fmt.Sprintf(" (%s are stuck)", count(len(all), "partition"))
+		others = fmt.Sprintf(" (%s are stuck)", quantity.Of(len(all), "partition"))
 	}
 	return Finding{
 		Name: StuckOffset, Severity: Notice, Group: group, Topic: topic,

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"weir/internal/text/quantity"
 	"weir/protocol"
 )
 
@@ -98,7 +99,7 @@ func (x *Rejection) fact(now time.Time, e *rejected) Finding {
 	return Finding{
 		Name: RejectedRequests, Group: x.Group, Topic: x.Topic, FirstSeen: e.first, LastSeen: e.last,
 		Instance: clientInstance(x.Request+"/"+x.Code.String(), x.Client), Fix: x.advice(e.reason),
-		Evidence: fmt.Sprintf("The broker rejected %s of %s with %s, most recently %s ago: %q.", count(e.times, x.Request+" request"),
+		Evidence: fmt.Sprintf("The broker rejected %s of %s with %s, most recently %s ago: %q.", quantity.Of(e.times, x.Request+" request"),
 			x.Client, x.Code.String(), span(now.Sub(e.last)), strings.TrimSuffix(cmp.Or(e.reason, x.Code.Message()), ".")),
 	}
 }

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"weir/internal/text/quantity"
 )
 
 // repeatedly is the number of timeouts within Times.Window, or of deliveries, that are reported.
@@ -43,7 +45,7 @@ func (r *Rules) NoteTimeout(now time.Time, t Timeout) {
 	if len(list) < repeatedly {
 		return
 	}
-	times := count(len(list), "time")
+	times := quantity.Of(len(list), "time")
 	if len(list) == kept {
 		times = "at least " + times
 	}

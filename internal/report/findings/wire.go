@@ -19,7 +19,7 @@ import (
 // Status says what may be missing from the findings of a broker.
 type Status struct {
 	Gaps []string `json:"gaps,omitempty"` // each is a clause, such as "broker 2 did not respond"
-	// HasFacts is set if the request asked for facts, and the broker is recent enough to have them.
+	// HasFacts is set if the request asked for facts. The commands of release 994f6ac check it.
 	HasFacts bool `json:"hasFacts,omitempty"`
 }
 

@@ -5,7 +5,8 @@ import (
 	"io"
 	"strings"
 	"testing"
-	"testing/synctest"
+
+	"weir/internal/testkit/synctest"
 )
 
 func TestOutputOutlastsHungWriter(t *testing.T) {

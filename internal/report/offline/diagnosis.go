@@ -21,8 +21,6 @@ type Diagnosis struct {
 	Directories []string `json:"awaitedDirectories,omitempty"`
 	// Continues is set if it would give up all.
 	Continues bool `json:"policyIsContinue,omitempty"`
-	// Outdated are registered with an earlier release, which suspends that policy.
-	Outdated []int32 `json:"brokersOfEarlierRelease,omitempty"`
 }
 
 // Add adds a partition without a leader. offlineReplicas and the running brokers must come from the

@@ -62,17 +62,12 @@ func (d Diagnosis) Remedies() (all []string) {
 }
 
 func (d Diagnosis) policyRemedy() string {
-	var steps []string
-	if len(d.Outdated) > 0 {
-		steps = append(steps, "upgrade "+brokers(d.Outdated))
-	}
+	const prefix = "To continue without them when all replicas have returned, "
 	if len(d.Directories) > 0 {
-		steps = append(steps, "restart "+brokers(without(d.WithoutDir, d.Failed))+" with "+GiveUp(d.Directories))
-	} else if !d.Continues {
-		steps = append(steps, "set lost.data.directories (WEIR_LOST_DATA_DIRECTORIES) as the brokers' logs say")
+		return prefix + "restart " + brokers(without(d.WithoutDir, d.Failed)) + " with " + GiveUp(d.Directories) + "."
 	}
-	if len(steps) > 0 {
-		return "To continue without them when all replicas have returned, " + strings.Join(steps, ", and ") + "."
+	if !d.Continues {
+		return prefix + "set lost.data.directories (WEIR_LOST_DATA_DIRECTORIES) as the brokers' logs say."
 	}
 	return "If the controllers' lost.data.policy is like this node's, the partitions resume once all replicas have returned, " +
 		"unless a broker's log asks you to run weir check --set-directory-id."

@@ -23,8 +23,7 @@ func TestText(t *testing.T) {
 		{Diagnosis{WithoutDir: both, Replaced: both}, "brokers 1, 2 have returned on new log directories.", "cannot use"},
 		{Diagnosis{WithoutDir: one, Failed: one}, "records: broker 1 has a failed or full log directory.\nFree space", "policy"},
 		{Diagnosis{WithoutDir: one, Continues: true}, "--set-directory-id", "lost.data.directories"},
-		{Diagnosis{WithoutDir: one, Continues: true, Outdated: both}, "returned, upgrade brokers 1, 2.", "policy"},
-		{Diagnosis{WithoutDir: one, Outdated: one}, "upgrade broker 1, and set lost.data.directories", "resume"},
+		{Diagnosis{WithoutDir: one}, "returned, set lost.data.directories", "resume"},
 		{Diagnosis{WithoutDir: both, Failed: one, Directories: []string{"a", "b"}}, "restart broker 2 with lost.data.directories=a,b ", "resume"},
 	} {
 		text := test.Text("host:1")

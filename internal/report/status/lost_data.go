@@ -32,6 +32,10 @@ type AutomaticRecovery struct {
 	Nodes  []int32   `json:"nodes"` // that had lost their metadata
 	// Partitions counts those that may have lost records.
 	Partitions int `json:"partitions"`
+	// OnlyVoters is set if no partition has lost records, so that the recovery has only replaced the voters.
+	OnlyVoters bool `json:"onlyVoters,omitempty"`
+	// Earlier is the last recovery that may have lost records, if this one has lost none.
+	Earlier *AutomaticRecovery `json:"earlier,omitempty"`
 }
 
 // lossWarningTime is how long a loss or a recovery is a warning, as in the alert rules. Afterwards it is a notice: nothing
@@ -95,11 +99,11 @@ func LostDataFindings(s *Cluster, now time.Time) (all []findings.Finding) {
 		add(findings.AwaitedData, "", time.Time{}, "The cluster has no active controller, because voters have lost their data.",
 			"The queried broker reports that "+s.Waiting+".")
 	}
+	const getBack = "If the old directories still exist, see docs/lost-data.md to get the records back."
 	const prevent = " To prevent this, keep all data directories on named volumes, without lost.data.policy=continue."
 	for i, what := range []string{"restarted empty", "continued from a shorter replica"} {
 		if note, latest := s.emptiedNote(i == 1, what); note != "" {
-			add(findings.LostPartitions, what, latest, note,
-				"If the old directories still exist, see docs/lost-data.md to get the records back."+prevent)
+			add(findings.LostPartitions, what, latest, note, getBack+prevent)
 		}
 	}
 	if r := s.AutomaticRecovery; r != nil {
@@ -107,6 +111,13 @@ func LostDataFindings(s *Cluster, now time.Time) (all []findings.Finding) {
 			"metadata. Partitions that may have lost records: %d. Automatic recoveries so far: %d.",
 			r.At.Format(time.RFC3339), nodeList(r.Nodes), r.Partitions, r.Number),
 			"Check the last changes of topics, configs, ACLs and users: those that no surviving node had received are lost."+prevent)
+		if r.OnlyVoters {
+			all[len(all)-1].Severity = findings.Notice
+		}
+		if e := r.Earlier; e != nil {
+			add(findings.AutomaticRecovery, "earlier", e.At, fmt.Sprintf("Partitions that may have lost records in the earlier "+
+				"recovery at %s: %d.", e.At.Format(time.RFC3339), e.Partitions), getBack+prevent)
+		}
 	}
 	for _, id := range slices.Sorted(maps.Keys(s.SetAside)) {
 		size := ""

@@ -19,7 +19,7 @@ import (
 // Survey is what the nodes have just told a broker about themselves. It has no addresses that a client
 // connects to, which a proxy would have to rewrite.
 type Survey struct {
-	// Nodes has the nodes that responded. Those of an earlier version have no report.
+	// Nodes has the nodes that responded.
 	Nodes map[int32]*NodeReport `json:"nodes"`
 	// Outdated is set if another node has newer metadata than the broker.
 	Outdated bool `json:"outdated,omitempty"`

@@ -3,8 +3,9 @@ package slowlock
 import (
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
+
+	"weir/internal/testkit/synctest"
 )
 
 func TestClockAdvancesWhileOthersWait(t *testing.T) {

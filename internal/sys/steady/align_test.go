@@ -2,8 +2,9 @@ package steady
 
 import (
 	"testing"
-	"testing/synctest"
 	"time"
+
+	"weir/internal/testkit/synctest"
 )
 
 func TestAlign(t *testing.T) {

@@ -62,7 +62,7 @@ func TestFailure(t *testing.T) {
 		}
 		return strings.ReplaceAll(string(out), " -race", "")
 	}
-	const rest = ` go test -C testing/testseed -count=1 -short -timeout 5m0s -run '^TestFailure$/^it'\''s_\(a\)$'`
+	const rest = ` go test -C internal/testkit/testseed -count=1 -short -timeout 5m0s -run '^TestFailure$/^it'\''s_\(a\)$'`
 
 	out := fail("error", "random")
 	seed := regexp.MustCompile(`failed with (\d+)`).FindStringSubmatch(out)

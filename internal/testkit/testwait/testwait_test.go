@@ -7,8 +7,9 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
+
+	"weir/internal/testkit/synctest"
 )
 
 // failing is a test that expects to fail.

@@ -21,7 +21,8 @@ type Empty struct {
 type Recover struct {
 	When       string
 	Survivor   *int32  // takes part even if this node does not know it, and starts before the emptied nodes
-	Host       string  // of Survivor, or ""
+	Prefer     *int32  // the node whose history continues, if not this one; negative if the operator must choose
+	Host       string  // of Survivor or Prefer, or ""
 	Without    []int32 // the nodes that are given up
 	NewCluster bool    // this node is a copy, and becomes a cluster of its own
 	IfSplit    bool    // applies only to nodes with several directories, which can lose just one

@@ -53,7 +53,6 @@ func (f *Filter) decryptRecords(ctx context.Context, out []byte, topic string, r
 	defer w.release()
 	w.filter = f
 	w.topic = f.boundName(topic)
-	w.passUnencrypted = f.passesUnencrypted(topic)
 	for len(records) >= record.HeaderSize {
 		size := 12 + int64(int32(binary.BigEndian.Uint32(records[8:])))
 		if size > int64(len(records)) {
@@ -66,7 +65,7 @@ func (f *Filter) decryptRecords(ctx context.Context, out []byte, topic string, r
 		entry := records[:size]
 		records = records[size:]
 		if entry[16] < 2 { // a message of a cluster before Kafka 0.11
-			if !w.passUnencrypted {
+			if !w.filter.passUnencrypted {
 				return out, &batchError{first, first + 1, fmt.Errorf("%w: %w", errUnreadable, errUnencrypted)}
 			}
 			out = append(out, entry...)
@@ -139,7 +138,7 @@ func (w *worker) openRecord(r *record.Record) (changed bool, err error) {
 // openValue returns the decrypted form of a value, in the buffer. bind was called for the value.
 func (w *worker) openValue(buffer *[]byte, value []byte) ([]byte, error) {
 	if !isEncrypted(value) {
-		if w.passUnencrypted {
+		if w.filter.passUnencrypted {
 			return value, nil
 		}
 		return nil, errUnencrypted

@@ -21,8 +21,7 @@ type Config struct {
 	Headers []string `yaml:"headers"`
 	// The users that get decrypted records, where * matches any characters.
 	Readers filter.Users `yaml:"readers"`
-	// What consumers get for values that are not encrypted: "refuse" or "pass". The default is
-	// "refuse", except for topics that match only without a tenant's prefix.
+	// What consumers get for values that are not encrypted: "refuse", the default, or "pass".
 	Unencrypted string        `yaml:"unencrypted"`
 	Copies      []Copy        `yaml:"copies"`
 	KeyFile     string        `yaml:"key-file"`
@@ -46,7 +45,7 @@ const patience = 2 * time.Second
 type Filter struct {
 	topics, headers, readers []string
 	copies                   map[string]string // the name of the original topic by that of the copy
-	unencrypted              string            // see Config.Unencrypted
+	passUnencrypted          bool              // see Config.Unencrypted
 	encryptedEarlier         []string          // see SetEncryptedEarlier
 	matches                  atomic.Int64
 	keys                     *keyring
@@ -76,7 +75,7 @@ func New(c Config, readFile func(name string) ([]byte, error), log *slog.Logger)
 	}
 	switch c.Unencrypted {
 	case "", "refuse", "pass":
-		f.unencrypted = c.Unencrypted
+		f.passUnencrypted = c.Unencrypted == "pass"
 	default:
 		return nil, fmt.Errorf("invalid value %q of unencrypted: want refuse or pass", c.Unencrypted)
 	}

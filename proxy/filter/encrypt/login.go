@@ -4,12 +4,12 @@ import (
 	"context"
 	"crypto/subtle"
 	"log/slog"
-	"os"
-	"strings"
 	"sync"
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
+
+	"weir/internal/text/textfile"
 )
 
 const (
@@ -194,6 +194,5 @@ func (l *login) readSecret() (string, error) {
 	if l.secretFile == "" {
 		return "", nil
 	}
-	content, err := os.ReadFile(l.secretFile)
-	return strings.TrimSpace(string(content)), err
+	return textfile.ReadSecret(l.secretFile)
 }

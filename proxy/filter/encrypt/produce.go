@@ -150,8 +150,6 @@ type worker struct {
 	value   []byte // of the current record
 	headers []byte
 	header  []byte // the value of the current header
-
-	passUnencrypted bool
 }
 
 var workers = sync.Pool{New: func() any { return new(worker) }}

@@ -11,8 +11,8 @@ import (
 type path struct {
 	segments []fieldpath.Step
 	action   action
-	// yields is set for JSONPath and JSON Pointer. Earlier releases ignored them, so they must not
-	// replace the action of a path with dots, which may hide more.
+	// yields is set for JSONPath and JSON Pointer. A path with dots takes precedence over them, as
+	// docs/filters/mask.md promises: its action may hide more.
 	yields bool
 	// Each response has its own copy of a path. It counts fields in matches, and adds them to total
 	// once for each partition, so that connections do not contend for each record.

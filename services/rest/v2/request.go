@@ -93,7 +93,7 @@ func (q *request) readOptionalBody(into any) (found bool, err error) {
 	case err != nil:
 		return false, badRequest("the body of the request ended early: " + err.Error())
 	}
-	if body, err = textfile.DecodeBody(body); err != nil {
+	if body, err = textfile.DecodeBytes(body); err != nil {
 		return false, badRequest("the body of the request cannot be read: " + err.Error())
 	}
 	if text := bytes.TrimSpace(body); len(text) == 0 || string(text) == "null" {

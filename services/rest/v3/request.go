@@ -113,7 +113,7 @@ func (q *request) readBody(into any, missing error) error {
 	case err != nil:
 		return err
 	}
-	if body, err = textfile.DecodeBody(body); err != nil {
+	if body, err = textfile.DecodeBytes(body); err != nil {
 		return badRequest("The text is not valid JSON: %s", err)
 	}
 	text := bytes.TrimSpace(body)

@@ -66,7 +66,7 @@ func (a *API) produceStream(w http.ResponseWriter, r *http.Request) {
 // readStream produces the records of a stream. A record that cannot be produced does not end it,
 // but text that is no JSON does.
 func (a *API) readStream(q *request, parts *httpmemory.Stream, out chan<- *pending) {
-	body := &limitedReader{in: textfile.NewBodyReader(parts)}
+	body := &limitedReader{in: textfile.NewReader(parts)}
 	in := newDecoder(body)
 	var sequence cluster.Sequence
 	for isJSON := true; isJSON; {

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"log"
 	"net/http"
-	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"reflect"
@@ -157,17 +156,6 @@ func TestFailureShowsOneSummary(t *testing.T) {
 	if strings.Count(output, "Clients: none") != 1 || strings.Count(output, "level=INFO") != 1 {
 		t.Errorf("want one summary, and no routine line but the address:\n%s", output)
 	}
-}
-
-func TestOlderBrokerShowsFindings(t *testing.T) {
-	mux := http.NewServeMux()
-	mux.HandleFunc("/findings/list", func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, `{"text": "old"}`) })
-	old := httptest.NewServer(mux)
-	defer old.Close()
-	wantText(t, outputOf(t, func(failing testing.TB) {
-		(&weirtest.Broker{ControlURL: old.URL}).Use(failing)
-		failing.Fatalf("on purpose")
-	}), "findings of the Kafka broker:\nold")
 }
 
 func TestSecureCluster(t *testing.T) {

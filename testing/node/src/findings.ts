@@ -1,6 +1,6 @@
 import { spawnSync } from "node:child_process";
 import { setInterval } from "node:timers";
-import { send, TimedOut } from "./http";
+import { send } from "./http";
 
 /** A mistake of a client that the broker has seen, which docs/troubleshooting.md explains. */
 export interface Finding {
@@ -21,21 +21,16 @@ export const controlUrls = new Set<string>();
 const timeout = 3_000;
 
 /**
- * Returns the text of the first operation that the broker has, with a heading, or "". The broker also
+ * Returns the text of an operation with a heading, or "". The broker also
  * logs the new findings. It never fails, and waits only briefly: the broker may be stopped or frozen.
  */
-export async function summary(url: string, operations = ["summary/get", "findings/list"]): Promise<string> {
-  for (const operation of operations) {
-    try {
-      const { text } = (await send("POST", `${url}/${operation}?timeout_ms=2000`, {}, { timeout })) as { text?: string };
-      return text ? `${operation.split("/")[0]} of the Kafka broker:\n${text}` : "";
-    } catch (error) {
-      if (error instanceof TimedOut || (error as Error).cause) {
-        break;
-      }
-    }
+export async function summary(url: string, operation = "summary/get"): Promise<string> {
+  try {
+    const { text } = (await send("POST", `${url}/${operation}?timeout_ms=2000`, {}, { timeout })) as { text?: string };
+    return text ? `${operation.split("/")[0]} of the Kafka broker:\n${text}` : "";
+  } catch {
+    return "";
   }
-  return "";
 }
 
 /** Returns the summaries of all brokers. */

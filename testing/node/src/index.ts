@@ -326,11 +326,8 @@ export class Weir {
     if (!this.resetUrl) {
       throw new Error("this broker cannot be reset: it has no reset_url");
     }
-    if (allMembers) {
-      this.#control("allMembers"); // older brokers ignore the parameter
-    }
     await reportIfFailed();
-    await this.#addToLog(["findings/list"]); // a summary of each test would fill the log
+    await this.#addToLog("findings/list"); // a summary of each test would fill the log
     await send("POST", this.resetUrl + (allMembers ? "?members=all" : ""));
     await this.#removeFaults();
   }
@@ -358,8 +355,8 @@ export class Weir {
   }
 
   /** Adds a summary to the log before it is lost: a failure may be reported only later. */
-  async #addToLog(operations?: string[]): Promise<void> {
-    const text = this.controlUrl && (await summary(this.controlUrl, operations));
+  async #addToLog(operation?: string): Promise<void> {
+    const text = this.controlUrl && (await summary(this.controlUrl, operation));
     if (text) {
       this.#process?.addToLog(`earlier ${text.trimEnd()}`);
     }

@@ -208,7 +208,6 @@ test("without a control_url, the REST proxy is used", { timeout }, async (t) => 
     () => old.createTopic("a", { replicationFactor: 1 }),
     () => old.produce(topic, "tea", { timestamp: 0 }),
     () => old.records(topic, { partition: 0 }),
-    () => old.reset({ allMembers: true }),
     () => old.group("billing"),
   ]) {
     await assert.rejects(async () => call(), /no control_url/);

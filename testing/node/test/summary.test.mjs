@@ -1,10 +1,7 @@
 import assert from "node:assert/strict";
 import { spawn, spawnSync } from "node:child_process";
-import { once } from "node:events";
-import { createServer } from "node:http";
 import { join } from "node:path";
 import { test } from "node:test";
-import { summary } from "../dist/findings.js";
 
 // Each runs a test that fails, and whose own hook then resets the broker.
 const runners = {
@@ -37,10 +34,3 @@ for (const [name, command] of Object.entries(runners)) {
     assert.ok((await globalThis.fetch(/console is at (\S+)/.exec(output)[1])).ok);
   });
 }
-
-test("an older broker has only findings", async (t) => {
-  const old = createServer(({ url }, response) => response.writeHead(url.startsWith("/findings/") ? 200 : 404).end('{"text": "old"}'));
-  await once(old.listen(0, "127.0.0.1"), "listening");
-  t.after(() => old.close());
-  assert.equal(await summary(`http://127.0.0.1:${old.address().port}`), "findings of the Kafka broker:\nold");
-});

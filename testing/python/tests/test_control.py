@@ -270,7 +270,6 @@ def test_without_control_url(kafka_broker: Weir) -> None:
         lambda: kafka.create_topic(replication_factor=1),
         lambda: kafka.produce(topic, "tea", timestamp=0),
         lambda: kafka.records(topic, partition=0),
-        lambda: kafka.reset(all_members=True),
         lambda: kafka.group("billing"),
     ):
         with pytest.raises(WeirError, match="no control_url"):

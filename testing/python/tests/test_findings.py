@@ -4,8 +4,6 @@ from http.server import BaseHTTPRequestHandler, HTTPServer
 
 import pytest
 
-from weir_testing._findings import summary
-
 MISTAKE = """
 from contextlib import closing
 from confluent_kafka import Consumer
@@ -70,19 +68,3 @@ def test_broker_without_findings_is_silent(
     result.assert_outcomes(failed=1)
     result.stdout.no_fnmatch_line("*findings of*")
     result.stdout.no_fnmatch_line("*summary of*")
-
-
-def test_older_broker_shows_findings() -> None:
-    class Older(BaseHTTPRequestHandler):
-        def do_POST(self) -> None:
-            self.rfile.read(int(self.headers["Content-Length"]))
-            self.send_response(200 if self.path.startswith("/findings/") else 404)
-            self.send_header("Content-Type", "application/json")
-            self.end_headers()
-            self.wfile.write(b'{"text": "old"}')
-
-    with HTTPServer(("127.0.0.1", 0), Older) as old:
-        threading.Thread(target=old.serve_forever, daemon=True).start()
-        text = summary(f"http://127.0.0.1:{old.server_port}")
-        old.shutdown()
-    assert text == "findings of the Kafka broker:\nold"

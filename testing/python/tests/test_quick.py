@@ -66,11 +66,11 @@ def test_confluent(kafka_broker: Weir, protocol: str, capfd: pytest.CaptureFixtu
 def test_kafka_python(kafka_broker: Weir) -> None:
     kafka_broker.create_topic("orders")
     kwargs = {**kafka_broker.client_kwargs, **SLOW_KWARGS, **quick_consumer_kwargs()}
-    with (
-        closing(KafkaConsumer("orders", **kwargs)) as consumer,
-        polling(lambda: consumer.poll(100)),
-    ):
-        check_timers(kafka_broker, "Metadata", "Heartbeat")
+    with closing(KafkaConsumer("orders", **kwargs)) as consumer:
+        # Without the topic's metadata, the leader's first assignment would be empty.
+        assert consumer.partitions_for_topic("orders") == {0}
+        with polling(lambda: consumer.poll(100)):
+            check_timers(kafka_broker, "Metadata", "Heartbeat")
 
 
 @pytest.mark.asyncio

@@ -52,13 +52,11 @@ impl Weir {
     }
 }
 
-/// Returns the summary, or an older broker's findings, with a heading. It waits only briefly, and
-/// ignores errors: the broker may be stopped or frozen.
+/// Returns the summary with a heading. It waits only briefly, and ignores errors: the broker may be
+/// stopped or frozen.
 pub fn summary(control_url: &str) -> Option<String> {
-    [("summary", "get"), ("findings", "list")].iter().find_map(|(name, verb)| {
-        let request = minreq::post(format!("{control_url}/{name}/{verb}?timeout_ms=2000"));
-        let response = rest::send_within(request.with_body("{}"), Duration::from_secs(3)).ok()?;
-        let text = text(&response, "text").ok().filter(|text| !text.is_empty())?;
-        Some(format!("{name} of the Kafka broker:\n{text}"))
-    })
+    let request = minreq::post(format!("{control_url}/summary/get?timeout_ms=2000"));
+    let response = rest::send_within(request.with_body("{}"), Duration::from_secs(3)).ok()?;
+    let text = text(&response, "text").ok().filter(|text| !text.is_empty())?;
+    Some(format!("summary of the Kafka broker:\n{text}"))
 }

@@ -264,7 +264,6 @@ impl Weir {
     ///
     /// As in [`reset`](Self::reset).
     pub fn reset_all_members(&self) -> Result<()> {
-        self.control("reset_all_members")?; // older brokers ignore the parameter
         self.reset_with("?members=all")
     }
 

@@ -227,7 +227,6 @@ fn with_rest_proxy() {
     assert_rejected(kafka.records("missing"), "topic missing");
     assert_rejected(kafka.records_with(&Query::of("proxied")), "no control_url");
     assert_rejected(kafka.group("billing").describe(), "no control_url");
-    assert_rejected(kafka.reset_all_members(), "no control_url");
 }
 
 #[test]

@@ -7,7 +7,6 @@ import (
 	"net"
 	"slices"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"weir/broker/internal/cluster/rpc"
@@ -15,6 +14,7 @@ import (
 	"weir/controller/raft"
 	"weir/internal/net/resolve"
 	"weir/internal/sys/steady"
+	"weir/internal/testkit/synctest"
 	"weir/protocol"
 )
 

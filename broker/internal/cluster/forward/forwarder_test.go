@@ -4,7 +4,8 @@ import (
 	"net"
 	"sync"
 	"testing"
-	"testing/synctest"
+
+	"weir/internal/testkit/synctest"
 )
 
 // Requests skip closed streams. A probe with the lock held would stop the clock.

@@ -33,8 +33,7 @@ type leaderConn struct {
 	empty                 kmsg.FetchRequest // interrupts the preceding Fetch, and has no other effect
 	self                  int32
 	meter                 linkMeter
-	// Both are known from the first response on.
-	hasResponded, hasOptions bool
+	hasResponded          bool
 }
 
 var _ replica.LinkedLeader = (*leaderConn)(nil)
@@ -82,15 +81,12 @@ func (l *leaderConn) Fetch(
 	if q.IsResumed {
 		poll.Timeout = q.MaxWait + min(l.timeout, 2*time.Second+8*l.meter.roundTrip())
 	}
-	switch {
-	case !l.hasResponded || k.MaxWaitMillis == 0:
+	if !l.hasResponded || k.MaxWaitMillis == 0 {
 		// The first request does not wait, so that every connection makes progress and learns its session.
 		k.MaxWaitMillis = 0
-	case l.hasOptions:
+	} else {
 		l.empty = kmsg.FetchRequest{Version: fetchVersion, ReplicaState: k.ReplicaState, SessionEpoch: -1}
 		poll.IsOutdated, poll.Interrupter = q.IsOutdated, &l.empty
-	default: // until then, a response may be on its way
-		poll.IsOutdated, poll.Grace = q.IsOutdated, 2*l.meter.roundTrip()
 	}
 	var head protocol.FetchedHead
 	timing, err := l.Poll(&poll, func(body []byte) (err error) {
@@ -98,7 +94,7 @@ func (l *leaderConn) Fetch(
 		return err
 	})
 	if err == nil {
-		l.hasResponded, l.hasOptions = true, head.HasOptions
+		l.hasResponded = true
 		l.meter.add(timing, head.Held, head.HasOptions || k.MaxWaitMillis == 0)
 	}
 	return head, err

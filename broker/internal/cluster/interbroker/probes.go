@@ -107,7 +107,7 @@ func (b *Brokers) probe(ctx context.Context, t probe.Target) error {
 
 func checkIdentity(q *kmsg.ApiVersionsRequest, body []byte) error {
 	if len(body) >= 2 && protocol.Code(binary.BigEndian.Uint16(body)) == protocol.UnsupportedVersion {
-		return nil // an earlier or emulated release, which cannot confirm its identity
+		return nil // an emulated release, which cannot confirm its identity
 	}
 	resp, err := peer.Read(q, body)
 	if err != nil {

@@ -35,7 +35,7 @@ func (a *awaited) add(c Cluster, members ...string) bool {
 	return a.cluster == c
 }
 
-func (a *awaited) note(address string, s Standing) {
+func (a *awaited) note(address string, s NodeStatus) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if _, isKnown := a.members[address]; isKnown {
@@ -59,15 +59,16 @@ func (w *Watch) Expect(members []string) {
 }
 
 // LookForMembers asks the seeds and the known members of an empty node. If all of those members have lost their data
-// too, it returns a Departure, because the node may then bootstrap a cluster or join another.
+// too, it returns a Rejoin, because the node may then bootstrap a cluster or join another.
 func (w *Watch) LookForMembers(ctx context.Context, seeds []string) error {
 	w.awaited.mu.Lock()
 	seeds = slices.AppendSeq(slices.Clip(seeds), maps.Keys(w.awaited.members))
 	w.awaited.mu.Unlock()
 	found := w.ask(ctx, seeds, nil)
 	w.learn(found)
-	// All seeds may be empty, and a node without node.id follows no summons of a cluster that it does not know.
-	if c, _ := w.Awaited(); c.ID == "" && !w.cfg.Settings.IsSet("node.id") {
+	// All seeds may be empty, and a join request may not help: a node without node.id ignores those of a cluster that it does
+	// not know, and one with an authorizer admits only super users until it has the ACLs.
+	if c, _ := w.Awaited(); c.ID == "" {
 		var named []string
 		for _, s := range found {
 			named = append(named, s.Members...)
@@ -83,13 +84,13 @@ func (w *Watch) LookForMembers(ctx context.Context, seeds []string) error {
 		w.noteWaiting()
 	}
 	if len(members) == 0 {
-		return &Departure{IsEmpty: true, Evidence: "all nodes that had its metadata have lost their data"}
+		return &Rejoin{IsEmpty: true, Evidence: "all nodes that had its metadata have lost their data"}
 	}
 	return nil
 }
 
 // learn prefers the oldest cluster, to which the others yield if they can.
-func (w *Watch) learn(found map[string]Standing) {
+func (w *Watch) learn(found map[string]NodeStatus) {
 	for _, address := range slices.SortedFunc(maps.Keys(found), func(a, b string) int { return found[a].Cluster.Origin.Compare(found[b].Cluster.Origin) }) {
 		if s := found[address]; s.State == Member && w.fits(s.Cluster) {
 			w.awaited.add(s.Cluster, address)
@@ -115,18 +116,20 @@ func (w *Watch) AwaitVoters(ctx context.Context, others []string) error {
 		isBlocked := false
 		for _, address := range others {
 			s, responds := found[address]
-			if s.State == Member || s.hasMetadata {
+			if s.State == Member {
 				return ErrMember
 			}
 			blocks := s.State == Starting || s.Cluster.ID != ""
-			if isBlocked = isBlocked || blocks; blocks || !responds {
+			isBlocked = isBlocked || blocks
+			if blocks || !responds {
 				missing = append(missing, address)
 			}
 		}
 		if 2*len(missing) > len(others) {
 			withoutMajority = time.Now()
 		}
-		if len(missing) == 0 || !isBlocked && !needsAll && time.Since(withoutMajority) >= startGrace {
+		majoritySuffices := !isBlocked && !needsAll && time.Since(withoutMajority) >= startGrace
+		if len(missing) == 0 || majoritySuffices {
 			return nil
 		}
 		if needsAll || isBlocked {

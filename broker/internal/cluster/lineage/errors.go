@@ -1,6 +1,7 @@
 package lineage
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -12,17 +13,19 @@ import (
 	"weir/internal/text/remedy"
 )
 
-// Departure ends a run. The next one, in the same process, joins the cluster To, or looks for any if that is zero.
-type Departure struct {
+// Rejoin ends a run. The next one, in the same process, joins the cluster To, or looks for any if that is zero.
+type Rejoin struct {
 	From, To Cluster
 	IsEmpty  bool               // the node has nothing to set aside
 	Join     []string           // addresses of members of To
 	Node     *int32             // this node's id in To, if a member has told
 	Listener login.ListenerKind // of the brokers in To, likewise
 	Evidence string
+	// Plan is a *recovery.Plan, whose package imports this one. If it is set, the node stays in its cluster.
+	Plan any
 }
 
-func (d *Departure) Error() string { return "this node leaves its cluster: " + d.Evidence }
+func (d *Rejoin) Error() string { return "this node leaves its cluster: " + d.Evidence }
 
 const mountOldVolumes = remedy.Advice("If the emptied nodes' old volumes still exist, stop those nodes, mount the volumes again, and run docker compose up -d.")
 
@@ -66,17 +69,18 @@ func giveUpOn(purpose, nodes string, ids []string) remedy.Advice {
 	return remedy.Advice(fmt.Sprintf("%s, set %s on %s, and run docker compose up -d.", purpose, offline.GiveUp(ids), nodes))
 }
 
-// LostQuorumError says why a cluster whose voters have lost their metadata does not recover. It is sent as JSON.
+// LostQuorumError says why a cluster whose voters are emptied or silent does not recover. It is sent as JSON.
 type LostQuorumError struct {
 	Emptied  []int32 // voters; the first would run the recovery
 	Survivor int32
+	Runner   *int32 `json:",omitempty"` // the survivor that would run it if no voter is emptied
 
-	// An emptied node finds out the following, unless it runs an earlier version.
+	// An emptied node or such a survivor finds out the following.
 
 	Silent   []int32  `json:",omitempty"`
 	Lacking  []int32  `json:",omitempty"` // they respond, but without directories that are not given up
 	Missing  []string `json:",omitempty"` // describes those
-	GiveUp   []string `json:",omitempty"` // the ids of those, and of the silent nodes' directories
+	GiveUp   []string `json:",omitempty"` // the ids of those, and the names of the silent nodes' directories
 	Obstacle string   `json:",omitempty"` // why only weir cluster recover can help
 
 	Servers []raft.Server `json:",omitempty"` // users may know a node only by its address
@@ -93,6 +97,9 @@ func describeAddresses(servers []raft.Server, ids []int32) (text string) {
 
 func (e *LostQuorumError) Error() string {
 	text := fmt.Sprintf("the cluster has no quorum: voters %v have returned without their metadata. Nothing was changed.", e.Emptied)
+	if len(e.Emptied) == 0 {
+		text = "the cluster has no quorum: too few voters respond. Nothing was changed."
+	}
 	if len(e.Silent) > 0 {
 		text += fmt.Sprintf(" It waits for nodes %v, which may have the newest data: start them, or read their logs.", e.Silent)
 	}
@@ -103,17 +110,31 @@ func (e *LostQuorumError) Error() string {
 	if e.Obstacle != "" {
 		text += " It cannot recover by itself: " + e.Obstacle + "."
 	}
-	if len(e.GiveUp) == 0 || len(e.Emptied) == 0 {
+	runner, hasRunner := e.RunsOn()
+	if len(e.GiveUp) == 0 || !hasRunner {
 		return text + fmt.Sprintf(` Mount the voters' volumes again, or stop all nodes and run "weir cluster recover" on node %d (docs/backup.md)`, e.Survivor)
 	}
 	return text + fmt.Sprintf(" To continue with only the data of the other nodes, set %s on node %d (docs/lost-data.md)",
-		offline.GiveUp(e.GiveUp), e.Emptied[0])
+		offline.GiveUp(e.GiveUp), runner)
+}
+
+// RunsOn returns the node that would run the recovery.
+func (e *LostQuorumError) RunsOn() (node int32, ok bool) {
+	if len(e.Emptied) > 0 {
+		return e.Emptied[0], true
+	}
+	return *cmp.Or(e.Runner, new(int32(-1))), e.Runner != nil
 }
 
 // Remedies implements remedy.Error, for the survivors and for the emptied nodes.
 func (e *LostQuorumError) Remedies() []remedy.Remedy {
-	if len(e.GiveUp) == 0 || len(e.Emptied) == 0 {
-		return []remedy.Remedy{mountOldVolumes, remedy.Recover{When: "To keep the records of the other nodes", Survivor: &e.Survivor, Without: e.Emptied}}
+	undo, without := mountOldVolumes, e.Emptied
+	if len(e.Emptied) == 0 {
+		undo, without = remedy.Advice(fmt.Sprintf("If nodes %v or their volumes still exist, start them with docker compose up -d.", e.Silent)), e.Silent
 	}
-	return []remedy.Remedy{mountOldVolumes, giveUpOn("To continue with only the data of the other nodes", fmt.Sprint("node ", e.Emptied[0]), e.GiveUp)}
+	runner, hasRunner := e.RunsOn()
+	if len(e.GiveUp) == 0 || !hasRunner {
+		return []remedy.Remedy{undo, remedy.Recover{When: "To keep the records of the other nodes", Survivor: &e.Survivor, Without: without}}
+	}
+	return []remedy.Remedy{undo, giveUpOn("To continue with only the data of the other nodes", fmt.Sprint("node ", runner), e.GiveUp)}
 }

@@ -14,14 +14,16 @@ type voter struct {
 	addresses []string // the stored one first
 }
 
-// standingIn returns the voter's response. If it seems to run twice, the process that may have the metadata counts.
-func (v voter) standingIn(found map[string]Standing, own controller.Origin) (result Standing) {
+// statusIn returns the voter's response. If it seems to run twice, the process that may have the metadata counts.
+func (v voter) statusIn(found map[string]NodeStatus, own controller.Origin) (result NodeStatus) {
 	for _, address := range v.addresses {
 		s, responds := found[address]
-		switch isVoter := s.Node == v.id || s.Node < 0 && s.Address == address; {
-		case responds && s.State == Unknown, responds && isVoter && !s.isNew(own):
+		isVoter := s.Node == v.id || (s.Node < 0 && s.Address == address)
+		switch {
+		case !responds:
+		case s.State == Unknown, isVoter && !s.isNew(own):
 			return s
-		case responds && isVoter:
+		case isVoter:
 			result = s
 		}
 	}
@@ -29,7 +31,7 @@ func (v voter) standingIn(found map[string]Standing, own controller.Origin) (res
 }
 
 // isNew reports whether a node has none of the metadata of a cluster.
-func (s Standing) isNew(of controller.Origin) bool {
+func (s NodeStatus) isNew(of controller.Origin) bool {
 	return s.State == Empty || s.State == Member && s.Cluster.Origin != of
 }
 
@@ -39,7 +41,7 @@ type verdict struct {
 	successor  Cluster  // the oldest other cluster that they belong to or wait for, or zero
 	join       []string // their addresses
 	isReplaced bool     // they are most of the voters, and some are members of successor
-	summoned   []int32  // the members in other clusters that can return
+	returnable []int32  // the members in other clusters that can return
 	needs      []string // the directories that they must give up for that
 	lost       *LostQuorumError
 }
@@ -49,16 +51,16 @@ func (v *verdict) evidence() string {
 }
 
 // judge returns nil unless the responses prove that no majority of the voters has this node's metadata.
-func judge(own controller.Origin, isVoter bool, others []voter, found map[string]Standing) *verdict {
+func judge(own controller.Origin, isVoter bool, others []voter, found map[string]NodeStatus) *verdict {
 	for _, s := range found {
 		if s.State == Member && s.Cluster.Origin == own && s.Led { // the stored voters are outdated
 			return nil
 		}
 	}
 	var v verdict
-	var strangers []Standing
+	var strangers []NodeStatus
 	for _, other := range others {
-		if s := other.standingIn(found, own); s.isNew(own) {
+		if s := other.statusIn(found, own); s.isNew(own) {
 			v.emptied, v.lost = append(v.emptied, other.id), cmp.Or(v.lost, s.Lost)
 			if s.Cluster.ID != "" && s.Cluster.Origin != own {
 				strangers = append(strangers, s)
@@ -72,11 +74,13 @@ func judge(own controller.Origin, isVoter bool, others []voter, found map[string
 	if len(v.emptied) == 0 || 2*len(v.emptied) < voters {
 		return nil
 	}
-	slices.SortStableFunc(strangers, func(a, b Standing) int { return a.Cluster.Origin.Compare(b.Cluster.Origin) })
+	slices.SortStableFunc(strangers, func(a, b NodeStatus) int { return a.Cluster.Origin.Compare(b.Cluster.Origin) })
 	for _, s := range strangers {
-		if v.successor = strangers[0].Cluster; s.Cluster == v.successor {
+		v.successor = strangers[0].Cluster
+		if s.Cluster == v.successor {
 			v.join = append(v.join, s.Address)
-			v.isReplaced = v.isReplaced || s.State == Member && (2*len(v.emptied) > voters || s.Led)
+			hasQuorum := s.State == Member && (2*len(v.emptied) > voters || s.Led)
+			v.isReplaced = v.isReplaced || hasQuorum
 		}
 	}
 	return &v

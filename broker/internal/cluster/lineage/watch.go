@@ -13,6 +13,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"weir/broker/internal/cluster/lineage/decision"
 	"weir/broker/internal/cluster/rpc"
 	"weir/broker/internal/request/login"
 	"weir/config"
@@ -24,12 +25,12 @@ import (
 
 // Config describes a node that has read its directories.
 type Config struct {
-	Settings  *config.Static // as configured, without an id from the directories or the cluster
-	Calls     *rpc.Calls
-	State     State      // until Attach
-	HasLogs   bool       // an Empty node has lost only its metadata, and must not bootstrap a cluster
-	LogsOf    string     // the id of their cluster, if it is known
-	Departure *Departure // with which the previous run has ended, or nil
+	Settings *config.Static // as configured, without an id from the directories or the cluster
+	Calls    *rpc.Calls
+	State    State   // until Attach
+	HasLogs  bool    // an Empty node has lost only its metadata, and must not bootstrap a cluster
+	LogsOf   string  // the id of their cluster, if it is known
+	Rejoin   *Rejoin // with which the previous run has ended, or nil
 
 	Dirs          []string // the ids of the node's directories
 	AreExpendable bool
@@ -48,6 +49,9 @@ type Quorum struct {
 	Seeds       func() []string     // the addresses of all known nodes
 	IsAbsent    func(id int32) bool // reports whether the active controller misses a member
 	HasSetAside func(Cluster) bool
+	HasLogs     func() bool // also unreadable ones
+	// OnSilence is called regularly while voters do not respond. It must not block.
+	OnSilence func()
 
 	attachedAt time.Time
 }
@@ -61,7 +65,7 @@ type Watch struct {
 	cluster  atomic.Pointer[Cluster] // never changes once it is set
 	problem  atomic.Pointer[error]   // the latest finding
 	waitedAt atomic.Pointer[time.Time]
-	ending   atomic.Pointer[Departure] // the first one
+	ending   atomic.Pointer[Rejoin] // the first one
 	logged   repeats.Filter
 }
 
@@ -69,7 +73,7 @@ type Watch struct {
 func New(c Config) *Watch {
 	w := &Watch{cfg: c, began: time.Now()}
 	w.noteWaiting()
-	if d := c.Departure; d != nil && c.State == Empty {
+	if d := c.Rejoin; d != nil && c.State == Empty {
 		w.awaited.add(d.To, d.Join...)
 	}
 	return w
@@ -117,28 +121,30 @@ func (w *Watch) OriginTag() (tag uint32, isPending bool) {
 	return tag, isLed && leader == q.ID
 }
 
-// Standing returns this node's standing.
-func (w *Watch) Standing() Standing {
+// NodeStatus returns what this node tells others about itself.
+func (w *Watch) NodeStatus() NodeStatus {
 	c := w.cfg.Settings
-	s := Standing{State: w.cfg.State, Node: -1, Address: w.cfg.Calls.Address(),
-		OnlyJoins: w.cfg.HasLogs || len(c.List("cluster.join")) > 0 || !c.HasRole("controller")}
+	s := NodeStatus{State: w.cfg.State, Node: -1, Address: w.cfg.Calls.Address()}
 	if c.IsSet("node.id") {
 		s.Node = c.NodeID()
 	}
 	q := w.quorum.Load()
 	if q == nil {
 		s.Cluster, s.Members = w.Awaited()
-		s.OnlyJoins, s.Lost = s.OnlyJoins || s.Cluster.ID != "", w.LostQuorum()
+		s.Lost = w.LostQuorum()
 		return s
 	}
 	_, _, isLed := q.Leader()
 	s.Led = isLed && q.Err() == nil
+	hasEntries := q.LastIndex() > 1 // a static voter begins with the entry that lists the voters
+	wasMember := q.HasMarks && !w.cfg.HasLogs
+	mayHaveMetadata := isLed || hasEntries || q.Rejoining() || wasMember
 	switch cluster := w.Cluster(); {
 	case cluster != nil:
 		s.State, s.Cluster = Member, *cluster
-	case isLed || q.LastIndex() > 1 || q.Rejoining() || q.Obstacle != "" || q.HasMarks && !w.cfg.HasLogs:
+	case mayHaveMetadata || q.Obstacle != "":
 		s.State = Unknown
-	default: // a static voter begins with the entry that lists the voters
+	default:
 		s.State = Empty
 	}
 	return s
@@ -154,7 +160,7 @@ const (
 func (w *Watch) Run(ctx context.Context) {
 	q := w.quorum.Load()
 	for rounds, unled := 0, 0; !w.HasEnded() && steady.Sleep(ctx, steady.Align(roundPause)) == nil; {
-		own := w.Standing()
+		own := w.NodeStatus()
 		var v *verdict
 		var silent []int32
 		switch {
@@ -168,35 +174,54 @@ func (w *Watch) Run(ctx context.Context) {
 					absent = append(absent, s.Address)
 				}
 			}
-			w.ask(ctx, absent, w.summoner(own))
+			w.ask(ctx, absent, w.joinRequests(own))
 		}
-		if unled++; len(silent) == 0 {
+		// Another node, even this one, can have taken the address of a voter that is given up.
+		mayRecover := own.State == Member && !own.Led && w.cfg.Settings.IsSet(controller.LostDirsConfig)
+		unled++
+		if len(silent) == 0 && !mayRecover {
 			unled = 0
 		} else {
 			w.awaitSilent(silent, unled)
 		}
-		if rounds++; v == nil {
+		if v == nil {
 			rounds = 0
 			w.problem.Store(nil)
-		} else if w.follow(own, v, rounds); rounds >= emptyRounds && !w.HasEnded() {
-			w.Report(w.explain(v))
+			continue
+		}
+		rounds++
+		action := w.follow(own, v, rounds)
+		if rounds >= emptyRounds && !w.HasEnded() {
+			w.Report(w.explain(v, action))
 		}
 	}
 }
 
-// awaitSilent keeps a ZooKeeper-style broker of the image from giving up, because Kafka's needs no other broker.
+// awaitSilent reports silent voters. It also keeps a ZooKeeper-style broker of the image from giving up, because
+// Kafka's needs no other broker.
 func (w *Watch) awaitSilent(voters []int32, rounds int) {
 	if w.cfg.Settings.ZooKeeper().Connect != "" && controller.IsInImage(w.cfg.Settings) {
 		w.noteWaiting()
 	}
-	if rounds >= 2*emptyRounds && w.logged.IsNew(time.Now(), time.Minute, "silent") {
-		w.cfg.Log.Warn("there is no active controller, because voters do not respond: start them. If they are gone for good, "+
-			`run "weir cluster recover" (docs/backup.md)`, "voters", voters)
+	if rounds < 2*emptyRounds {
+		return
+	}
+	if len(voters) > 0 && w.logged.IsNew(time.Now(), time.Minute, "silent") {
+		w.cfg.Log.Warn("there is no active controller, because voters do not respond: start them. If they are gone for good, give up "+
+			`the directories that a remaining controller logs (docs/lost-data.md), or run "weir cluster recover" (docs/backup.md)`, "voters", voters)
+	}
+	q := w.quorum.Load()
+	// Comparing the nodes makes each read its metadata, so one voter does that for all.
+	leavesItToAnother := slices.ContainsFunc(q.Servers(), func(s raft.Server) bool {
+		return s.Voter && !slices.Contains(voters, s.ID) && (s.ID < q.ID || !q.Voter())
+	}) && !w.cfg.Settings.IsSet(controller.LostDirsConfig)
+	if rounds%emptyRounds == 0 && w.cfg.Settings.HasRole("controller") && !leavesItToAnother {
+		q.OnSilence()
 	}
 }
 
-// survey summons the stored voters, and all other nodes only if one of those is new.
-func (w *Watch) survey(ctx context.Context, own Standing) (_ *verdict, silent []int32) {
+// survey sends join requests to the stored voters, and to all other nodes only if one of those is new.
+func (w *Watch) survey(ctx context.Context, own NodeStatus) (_ *verdict, silent []int32) {
 	q := w.quorum.Load()
 	var others []voter
 	var addresses []string
@@ -206,10 +231,10 @@ func (w *Watch) survey(ctx context.Context, own Standing) (_ *verdict, silent []
 			others, addresses = append(others, v), append(addresses, v.addresses...)
 		}
 	}
-	found := w.ask(ctx, addresses, w.summoner(own))
-	if slices.ContainsFunc(others, func(v voter) bool { return v.standingIn(found, own.Cluster.Origin).isNew(own.Cluster.Origin) }) {
+	found := w.ask(ctx, addresses, w.joinRequests(own))
+	if slices.ContainsFunc(others, func(v voter) bool { return v.statusIn(found, own.Cluster.Origin).isNew(own.Cluster.Origin) }) {
 		rest := slices.DeleteFunc(q.Seeds(), func(a string) bool { return slices.Contains(addresses, a) })
-		maps.Copy(found, w.ask(ctx, rest, w.summoner(own)))
+		maps.Copy(found, w.ask(ctx, rest, w.joinRequests(own)))
 	}
 	for _, v := range others {
 		if !slices.ContainsFunc(v.addresses, func(a string) bool { _, responds := found[a]; return responds }) {
@@ -219,7 +244,7 @@ func (w *Watch) survey(ctx context.Context, own Standing) (_ *verdict, silent []
 	v := judge(own.Cluster.Origin, q.Voter(), others, found)
 	for _, s := range q.Servers() {
 		if needs := found[s.Address].Needs; v != nil && len(needs) > 0 {
-			v.summoned, v.needs = append(v.summoned, s.ID), append(v.needs, needs...)
+			v.returnable, v.needs = append(v.returnable, s.ID), append(v.needs, needs...)
 		}
 	}
 	return v, silent
@@ -236,28 +261,28 @@ func (w *Watch) addressesOf(s raft.Server) []string {
 	return addresses
 }
 
-// summoner returns a function that returns the summons for the member at an address, or nil.
-func (w *Watch) summoner(own Standing) func(address string) *summons {
+// joinRequests returns a function that returns the join request for the member at an address, or nil.
+func (w *Watch) joinRequests(own NodeStatus) func(address string) *joinRequest {
 	q := w.quorum.Load()
 	img, servers := q.LastKnown(), q.Servers()
-	return func(address string) *summons {
+	return func(address string) *joinRequest {
 		i := slices.IndexFunc(servers, func(s raft.Server) bool { return slices.Contains(w.addressesOf(s), address) })
 		if i < 0 {
 			return nil
 		}
-		return &summons{Cluster: own.Cluster, Node: servers[i].ID, Address: address, Voters: []string{own.Address}, NoQuorum: !own.Led,
+		return &joinRequest{Cluster: own.Cluster, Node: servers[i].ID, Address: address, Voters: []string{own.Address}, NoQuorum: !own.Led,
 			ZooKeeper: w.cfg.Settings.ZooKeeper().Connect, Listener: login.RegisteredKind(img, own.Address),
 			Dirs: img.RecordedDirs(servers[i].ID)}
 	}
 }
 
-func (w *Watch) explain(v *verdict) error {
+func (w *Watch) explain(v *verdict, action decision.Action) error {
 	q := w.quorum.Load()
 	if v.successor.ID == "" && len(v.needs) == 0 {
 		return cmp.Or(v.lost, &LostQuorumError{Emptied: v.emptied, Survivor: q.ID, Servers: q.Servers()})
 	}
-	e := &ReplacedError{Evidence: v.evidence(), Nodes: v.summoned, Servers: q.Servers(), Theirs: v.needs}
-	if q.Obstacle == "" && v.successor.ID != "" && w.fits(v.successor) {
+	e := &ReplacedError{Evidence: v.evidence(), Nodes: v.returnable, Servers: q.Servers(), Theirs: v.needs}
+	if action != decision.Ignore {
 		e.Own = w.cfg.Dirs
 	}
 	return e
@@ -274,6 +299,19 @@ func (w *Watch) log(problem error) {
 	if w.logged.IsNew(time.Now(), time.Minute, problem.Error()) {
 		w.cfg.Log.Error("nodes of the cluster have lost their data", "error", problem)
 	}
+}
+
+// ReportSilence logs how to continue without silent voters. They may merely be stopped, so unlike Report, it is no
+// finding, and does not extend the registration timeout.
+func (w *Watch) ReportSilence(lost *LostQuorumError) {
+	if w.logged.IsNew(time.Now(), time.Minute, lost.Error()) {
+		w.cfg.Log.Warn("the cluster waits for its voters", "error", lost)
+	}
+}
+
+// Recover ends the run, so that the next one carries out a plan before it opens the metadata.
+func (w *Watch) Recover(plan any) {
+	w.end(&Rejoin{Plan: plan, Evidence: "it recovers the cluster without the voters that are given up"})
 }
 
 // HasEnded reports whether the Watch has ended the run.
@@ -297,18 +335,18 @@ func (w *Watch) LostQuorum() (lost *LostQuorumError) {
 	return lost
 }
 
-// explainRounds covers the time until an active controller misses a member and summons it.
+// explainRounds covers the time until an active controller misses a member and sends it a join request.
 const explainRounds = 6
 
 // Explain returns the error with which a run should end instead of err. A stream that was opened before both ends
 // knew their origins can connect two clusters with the same id, which Raft takes for a rollback.
 func (w *Watch) Explain(ctx context.Context, err error) error {
 	if q := w.quorum.Load(); q != nil && errors.As(q.Err(), new(*controller.RollbackError)) {
-		own := w.Standing()
+		own := w.NodeStatus()
 		for round := 0; round < explainRounds && own.State == Member && !w.HasEnded(); round++ {
 			if v, _ := w.survey(ctx, own); v != nil && v.successor.ID != "" {
-				w.follow(own, v, emptyRounds)
-				w.problem.Store(new(w.explain(v)))
+				action := w.follow(own, v, emptyRounds)
+				w.problem.Store(new(w.explain(v, action)))
 				break
 			} else if !w.continues() || steady.Sleep(ctx, roundPause) != nil {
 				break
@@ -318,7 +356,7 @@ func (w *Watch) Explain(ctx context.Context, err error) error {
 	if ending := w.ending.Load(); ending != nil {
 		return ending
 	}
-	if problem := w.problem.Load(); problem != nil && !errors.As(err, new(*Departure)) {
+	if problem := w.problem.Load(); problem != nil && !errors.As(err, new(*Rejoin)) {
 		return fmt.Errorf("%w: %w", err, *problem)
 	}
 	return err

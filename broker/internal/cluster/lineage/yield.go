@@ -1,128 +1,99 @@
 package lineage
 
 import (
-	"cmp"
+	"context"
 	"fmt"
 	"slices"
-	"time"
 
+	"weir/broker/internal/cluster/lineage/decision"
 	"weir/controller"
 )
 
-// freshFor is how long a new cluster yields to an older one even if clients have used it. Clients reconnect and write
-// within seconds, so without it, one mistake with a volume would leave two clusters for good.
-const freshFor = 5 * time.Minute
-
-// considerSummons ends the run if this node follows a summons. If it could follow but does not, it returns the
+// handleJoinRequest ends the run if this node joins the sender's cluster. If it could join but does not, it returns the
 // directories that an operator must give up for that, and for the recovery that may follow.
-func (w *Watch) considerSummons(own Standing, s *summons) (needs []string) {
-	q, settings := w.quorum.Load(), w.cfg.Settings
-	sharesZooKeeper := s.ZooKeeper != "" && s.ZooKeeper == settings.ZooKeeper().Connect
-	d := &Departure{To: s.Cluster, Join: s.Voters, Node: &s.Node, Listener: s.Listener}
-	isIdentified, id := sharesZooKeeper || w.identifies(d), settings.NodeID()
-	if q != nil {
-		id = q.ID
-	}
-	// Without node.id, the id is a default or that of another cluster.
-	isNode := id == s.Node || own.Node < 0 && (sharesZooKeeper || own.State == Empty && (isIdentified || own.Cluster == s.Cluster))
-	if s.Address != own.Address || !isNode || len(s.Voters) == 0 || !w.fits(s.Cluster) {
+func (w *Watch) handleJoinRequest(own NodeStatus, r *joinRequest) (needs []string) {
+	if len(r.Voters) == 0 {
 		return nil
 	}
-	d.Evidence = fmt.Sprintf("the node at %s has this node as a member of another cluster", s.Voters[0])
-	mayContinue := w.continues() || controller.AreGivenUp(settings, s.Dirs)
-	switch {
-	case own.State == Empty && s.NoQuorum && (mayContinue || isIdentified):
-		w.recallEmpty(own, d)
-	case own.State != Member || own.Cluster.Origin == s.Cluster.Origin || q.Obstacle != "":
-	case controller.AreGivenUp(settings, w.cfg.Dirs):
-		w.leave(own, d)
-	case !s.Cluster.Origin.IsBefore(own.Cluster.Origin):
-		return slices.Concat(w.cfg.Dirs, s.Dirs) // the caller yields if it can
-	case !w.isFresh(own, isIdentified):
-		w.log(&ReplacedError{Evidence: d.Evidence, Own: w.cfg.Dirs})
-		return slices.Concat(w.cfg.Dirs, s.Dirs)
-	case mayContinue:
-		w.leave(own, d)
+	settings := w.cfg.Settings
+	id := settings.NodeID()
+	if q := w.quorum.Load(); q != nil {
+		id = q.ID
+	}
+	rejoin := &Rejoin{To: r.Cluster, Join: r.Voters, Node: &r.Node, Listener: r.Listener,
+		Evidence: fmt.Sprintf("the node at %s has this node as a member of another cluster", r.Voters[0])}
+	all := slices.Concat(w.cfg.Dirs, r.Dirs)
+	switch w.act(own, rejoin, decision.JoinRequest{
+		AddressMatches:  r.Address == own.Address,
+		IDMatches:       r.Node == id,
+		HasNodeID:       own.Node >= 0,
+		SharesZooKeeper: r.ZooKeeper != "" && r.ZooKeeper == settings.ZooKeeper().Connect,
+		NoQuorum:        r.NoQuorum,
+		LostDirsGivenUp: controller.AreGivenUp(settings, r.Dirs),
+	}) {
+	case decision.LetOtherJoin:
+	case decision.NeedsOwnDirs:
+		w.log(&ReplacedError{Evidence: rejoin.Evidence, Own: w.cfg.Dirs})
+	case decision.NeedsAllDirs:
+		w.log(&ReplacedError{Evidence: rejoin.Evidence, Own: all})
 	default:
-		w.log(&ReplacedError{Evidence: d.Evidence, Own: s.Dirs})
-		return s.Dirs
+		return nil
 	}
-	return nil
-}
-
-// recallEmpty makes an empty node wait for a cluster. A new run is the one way to undo whatever its start has begun.
-func (w *Watch) recallEmpty(own Standing, d *Departure) {
-	q := w.quorum.Load()
-	switch {
-	case q == nil && own.Cluster == d.To:
-		w.awaited.add(d.To, d.Join...)
-		w.awaited.note(d.Join[0], Standing{State: Member, Cluster: d.To})
-	case q == nil && own.Cluster.ID != "" && own.Cluster.Origin.IsBefore(d.To.Origin):
-	case q == nil || time.Since(q.attachedAt) > emptyRounds*roundPause: // a leader may be about to send the metadata
-		d.IsEmpty = q == nil || q.LastIndex() == 0
-		w.end(d)
-	}
+	return all
 }
 
 // follow makes a node leave for the cluster to which its voters have moved, if it may.
-func (w *Watch) follow(own Standing, v *verdict, rounds int) {
-	q, d := w.quorum.Load(), &Departure{To: v.successor, Join: v.join, Evidence: v.evidence()}
-	if d.To.ID == "" || q.Obstacle != "" || !w.fits(d.To) {
-		return
+func (w *Watch) follow(own NodeStatus, v *verdict, rounds int) decision.Action {
+	if v.successor.ID == "" {
+		return decision.Ignore
 	}
-	isOlder := d.To.Origin.IsBefore(own.Cluster.Origin)
-	// A newer cluster first gets the chance to yield.
-	takesBack := v.isReplaced && (isOlder || rounds >= emptyRounds) && q.HasSetAside(d.To)
-	if controller.AreGivenUp(w.cfg.Settings, w.cfg.Dirs) || w.continues() && (takesBack || isOlder && w.isFresh(own, w.identifies(d))) {
-		w.leave(own, d)
+	return w.act(own, &Rejoin{To: v.successor, Join: v.join, Evidence: v.evidence()}, decision.MovedVoters{
+		HaveQuorum:  v.isReplaced,
+		HasSetAside: w.quorum.Load().HasSetAside(v.successor),
+		HasWaited:   rounds >= emptyRounds,
+	})
+}
+
+// act decides about the cluster rejoin.To, and carries out the action. Reporting a remedy is left to the caller.
+func (w *Watch) act(own NodeStatus, rejoin *Rejoin, e decision.Evidence) decision.Action {
+	action := decision.Decide(w.facts(own, rejoin, e))
+	switch action {
+	case decision.Await:
+		w.awaited.add(rejoin.To, rejoin.Join...)
+		w.awaited.note(rejoin.Join[0], NodeStatus{State: Member, Cluster: rejoin.To})
+	case decision.Restart:
+		rejoin.IsEmpty = true
+		w.end(rejoin)
+	case decision.SetAside:
+		rejoin.From = own.Cluster
+		w.end(rejoin)
+	}
+	return action
+}
+
+// HasNoData reports whether this node has neither committed metadata nor logs. w may be nil.
+func (w *Watch) HasNoData() bool {
+	if w == nil || w.quorum.Load() == nil || w.Cluster() != nil {
+		return false
+	}
+	q := w.quorum.Load()
+	// After a restart, a node cannot tell which entries were committed. The first one only lists the static voters.
+	mayHaveCommitted := w.cfg.State != Empty && (q.LastIndex() > 1 || q.HasMarks) || q.Rejoining()
+	return !mayHaveCommitted && q.Obstacle == "" && !q.HasLogs()
+}
+
+// StartOver makes a node without data join the cluster of the node at an address as a new one. If that does not
+// respond, the node stays, and is rejected again.
+func (w *Watch) StartOver(ctx context.Context, address string) {
+	if s := w.ask(ctx, []string{address}, nil)[address]; s.State == Member {
+		// Without node.id, the directories have an id that may mean another node in that cluster.
+		w.end(&Rejoin{To: s.Cluster, Join: []string{address}, IsEmpty: w.quorum.Load().LastIndex() == 0 && w.cfg.Settings.IsSet("node.id"),
+			Evidence: "the node at " + address + " has recovered the cluster before this node had any data"})
 	}
 }
 
-func (w *Watch) leave(own Standing, d *Departure) {
-	d.From = own.Cluster
-	w.end(d)
-}
-
-func (w *Watch) end(d *Departure) {
+func (w *Watch) end(d *Rejoin) {
 	if w.ending.CompareAndSwap(nil, d) {
 		w.cfg.End(d)
 	}
-}
-
-func (w *Watch) continues() bool {
-	img := controller.NewImage()
-	if q := w.quorum.Load(); q != nil {
-		img = q.LastKnown()
-	}
-	return img.LostDataPolicy(w.cfg.Settings) == controller.ContinueWithoutData
-}
-
-// fits reports whether this node's configs and logs allow it to be in a cluster.
-func (w *Watch) fits(c Cluster) bool {
-	id, own := cmp.Or(w.cfg.LogsOf, w.cfg.Settings.ClusterID()), w.Cluster()
-	return id == "" || IsSameCluster(id, c.ID) || own != nil && own.ID == c.ID
-}
-
-// identifies reports whether this node's configs specify a cluster that fits.
-func (w *Watch) identifies(d *Departure) bool {
-	return w.cfg.Settings.ClusterID() != "" || slices.ContainsFunc(w.cfg.Seeds(), func(a string) bool { return slices.Contains(d.Join, a) })
-}
-
-// isFresh reports whether this member has too little to stand against an older cluster.
-func (w *Watch) isFresh(own Standing, isIdentified bool) bool {
-	age := max(time.Since(w.began), w.cfg.Now().Sub(time.UnixMilli(own.Cluster.Origin.CreatedMs)))
-	if w.cfg.State == Empty && !w.cfg.HasLogs && age < freshFor && (w.cfg.AreExpendable || isIdentified) {
-		return true
-	}
-	q := w.quorum.Load()
-	if !q.Image().IsUnused() {
-		return false
-	}
-	// That image can lag behind the log. Any error: unreadable is not unused.
-	stored, err := q.ReadCopy(true)
-	if err != nil || stored.Rejoining {
-		return false
-	}
-	img, err := stored.Image()
-	return err == nil && img.IsUnused()
 }

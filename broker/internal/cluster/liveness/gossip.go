@@ -198,8 +198,7 @@ func (w *Watcher) HeardAt(node int32) (string, bool) {
 // ListenerAt returns the kind of the listener at another node's address. Each node tells its own by
 // gossip. Until that has arrived, the node's place in the quorum decides.
 func (w *Watcher) ListenerAt(address string) login.ListenerKind {
-	kind, isHeard := w.gossipedListener(address)
-	if kind != login.UnknownListener {
+	if kind := w.gossipedListener(address); kind != login.UnknownListener {
 		return kind
 	}
 	node := w.node.Load()
@@ -213,7 +212,6 @@ func (w *Watcher) ListenerAt(address string) login.ListenerKind {
 		case s.Address != address:
 		case s.Voter:
 			return login.ControllerListener
-		case isHeard: // it runs an earlier version
 		case slices.Contains(w.cfg.Seeds(), address): // gossip begins there
 		case seeksRecovery:
 		default:
@@ -224,19 +222,19 @@ func (w *Watcher) ListenerAt(address string) login.ListenerKind {
 }
 
 // gossipedListener prefers a live member to one that had the address earlier.
-func (w *Watcher) gossipedListener(address string) (kind login.ListenerKind, ok bool) {
+func (w *Watcher) gossipedListener(address string) (kind login.ListenerKind) {
 	w.gossip.mu.RLock()
 	members := w.gossip.members
 	w.gossip.mu.RUnlock()
 	if members == nil {
-		return kind, false
+		return kind
 	}
 	for _, m := range members.Members() {
-		if m.Address == address && (!ok || m.Status == membership.Alive) {
-			kind, ok = login.ListenerKind(m.Listener), true
+		if m.Address == address && (kind == login.UnknownListener || m.Status == membership.Alive) {
+			kind = login.ListenerKind(m.Listener)
 		}
 	}
-	return kind, ok
+	return kind
 }
 
 // Hears reports whether a process answers Serf.

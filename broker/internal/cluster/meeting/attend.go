@@ -62,11 +62,14 @@ func (p *Place) follow(ctx context.Context) error {
 		return err
 	}
 	for {
-		var again <-chan time.Time
-		if isFinal := p.learn(others); !p.ImportUsers(ctx) || !isFinal {
-			again = time.After(reconnectPause)
+		isFinal, pause := p.learn(others), reconnectPause
+		if p.ImportUsers(ctx) { // otherwise the cluster may be about to get the same users
+			pause = p.reportKafkaUsers(ctx)
 		}
-		if wait(again) {
+		if !isFinal {
+			pause = reconnectPause
+		}
+		if wait(time.After(steady.Align(pause))) {
 			return nil
 		}
 	}

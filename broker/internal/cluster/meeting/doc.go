@@ -16,7 +16,8 @@
 //  5. An empty broker starts alone if ZooKeeper is unusable or does not respond in time, but never
 //     after it has seen a claim, a member, or a broker that is ahead of it.
 //  6. The active controller imports the SCRAM credentials that tools have left in ZooKeeper. It deletes
-//     them there first, so a user who is deleted later never returns.
+//     them there first, so a user who is deleted later never returns. The users that Kafka's own tool
+//     has stored in /config/users are only reported, and their znodes are never changed.
 //
 // Start reading at Meet.
 package meeting

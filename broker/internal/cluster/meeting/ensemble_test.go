@@ -28,6 +28,7 @@ type ensemble struct {
 	failure  error   // of all requests
 	lossRate float64 // of connections, for each request
 	nodes    []*fakeSession
+	users    []string // in /config/users
 }
 
 type fakeSession struct {
@@ -106,6 +107,13 @@ func (*fakeSession) RegisterAsKafka(context.Context, zookeeper.Broker) error {
 
 func (*fakeSession) Users(context.Context) ([]string, error)                  { return nil, nil }
 func (*fakeSession) TakeUser(context.Context, string, string) ([]byte, error) { return nil, nil }
+
+func (s *fakeSession) KafkaUsers(_ context.Context, isNew func(string) bool) (users []string, err error) {
+	err = s.request(func() {
+		users = slices.DeleteFunc(slices.Clone(s.users), func(name string) bool { return !isNew(name) })
+	})
+	return users, err
+}
 
 func (s *fakeSession) Brokers(context.Context) (all []zookeeper.Broker, err error) {
 	err = s.request(func() {

@@ -95,7 +95,7 @@ func (p *Place) Meet(ctx context.Context, join Join) (joined bool, err error) {
 			if ctx.Err() == nil { // an interrupted attempt would hide why the others failed
 				waitsFor = fmt.Errorf("cannot join the brokers at %v yet: %w. Brokers must reach each other at their "+
 					"advertised inter-broker listeners, which in containers cannot be localhost. A cluster has no leader "+
-					"without most of its voters: start them; if their data is lost, run weir cluster recover, or empty all brokers", members, err)
+					"without most of its voters: start them; if they are gone for good, follow the remedy in the remaining brokers' logs", members, err)
 			}
 		}
 		if time.Now().After(report) {

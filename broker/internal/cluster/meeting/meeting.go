@@ -24,6 +24,7 @@ type session interface {
 	Watch(context.Context) (wait zookeeper.Wait, err error)
 	Users(context.Context) ([]string, error)
 	TakeUser(ctx context.Context, name, secret string) ([]byte, error)
+	KafkaUsers(ctx context.Context, isNew func(name string) bool) ([]string, error)
 	Close()
 }
 
@@ -57,6 +58,9 @@ type Place struct {
 	registered zookeeper.State      // in this session
 	companions []string             // see Companions
 	unknown    map[string]time.Time // by process, since when; see learn
+
+	seenUsers     map[string]bool // in /config/users; see reportKafkaUsers
+	nextUserCheck time.Time
 
 	known    atomic.Pointer[knowledge]
 	sawClaim atomic.Bool

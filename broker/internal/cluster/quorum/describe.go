@@ -21,22 +21,18 @@ type nodeStatus struct {
 	Directory string // the id of the directory that holds the metadata
 	End       int64  // the last entry of the node's log
 	Applied   int64
-	// Led is set if the node is the active controller, or hears from it. A node of an earlier
-	// version does not send it.
+	// Led is set if the node is the active controller, or hears from it.
 	Led bool `json:",omitempty"`
-	// Prompt is set if the node's disks respond quickly, and Sick if one is hung or full. A node of
-	// an earlier version sends neither.
+	// Prompt is set if the node's disks respond quickly, and Sick if one is hung or full.
 	Prompt bool `json:",omitempty"`
 	Sick   bool `json:",omitempty"`
 	// Stalled is set if a disk is hung, and the node cannot store metadata.
 	Stalled bool `json:",omitempty"`
-	// Controllers are the node's controller listeners, with their advertised addresses. A node of
-	// an earlier version does not send them.
+	// Controllers are the node's controller listeners, with their advertised addresses.
 	Controllers []controller.Endpoint `json:",omitempty"`
-	// Reached has the results of the probes that the question asks for. A node of an earlier version
-	// does not send it.
+	// Reached has the results of the probes that the question asks for.
 	Reached map[int32]bool `json:",omitempty"`
-	// Details is set if the question asks for it. A node of an earlier version does not send it.
+	// Details is set if the question asks for it.
 	Details *nodeDetails `json:",omitempty"`
 }
 

@@ -31,8 +31,6 @@ type Remains struct {
 	Recovery  Recovery
 	Seeds     []string // addresses of other nodes
 
-	// A node of an earlier version sends none of the following.
-
 	ClusterID          string
 	Stopped            bool // it runs only the command, and can change its files
 	Marks, BucketMarks []controller.Mark
@@ -40,10 +38,14 @@ type Remains struct {
 	Advertised         []string
 	Logs               []replica.FoundLog
 	Unreadable         []string
-	Settles            bool // it supports controller.RecoveryVersion
+	Settles            bool // it supports controller.RecoveryVersion; otherwise it is too old to take part
+	KeepsTxns          bool // it keeps open transactions after a recovery that stores no ends
+	HasServed          bool // its current run has had the active controller's metadata
 
 	Storage *controller.NodeStorage `json:",omitempty"` // from an emptied node, and in brief remains
 	Emptied bool                    `json:",omitempty"` // it has no metadata, and waits to join. Node is -1 unless it was a member
+	// Recovers is set if the node would run the recovery of a cluster whose silent voters are given up.
+	Recovers bool `json:",omitempty"`
 }
 
 // Survivor identifies the node's metadata.
@@ -157,8 +159,8 @@ func AskRemains(ctx context.Context, calls *rpc.Calls, process protocol.UUID, ad
 				"the cluster anyway, %s, as on all others", address, UseStandby)
 		case st.Remains != nil && st.Remains.Emptied:
 			return nil, nil
-		case st.Remains == nil || st.Remains.ClusterID == "" && st.Remains.Index > 1:
-			return nil, fmt.Errorf("the node at %s runs an older version: restart it with this version", address)
+		case st.Remains == nil || !st.Remains.Settles:
+			return nil, fmt.Errorf("the node at %s runs a release that is too old for this recovery: restart it with this release", address)
 		case st.Remains.Index <= 1 && !st.Remains.Rejoining && !st.Remains.Stopped:
 			return nil, fmt.Errorf("the node at %s has lost its data: stop it until the cluster is recovered", address)
 		default:
@@ -196,7 +198,7 @@ func PeekRemains(ctx context.Context, calls *rpc.Calls, address string, image, l
 	switch r := st.Remains; {
 	case err == nil && st.Led:
 		return nil, ErrLed
-	case err != nil || r == nil || r.Node < 0 || r.Index <= 1 && !r.Emptied && !r.Rejoining && !r.Stopped:
+	case err != nil || r == nil || !r.Settles || r.Node < 0 || r.Index <= 1 && !r.Emptied && !r.Rejoining && !r.Stopped:
 		return nil, nil
 	}
 	return st.Remains, nil

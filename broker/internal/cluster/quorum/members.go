@@ -10,6 +10,7 @@ import (
 	"weir/controller"
 	"weir/controller/raft"
 	"weir/internal/net/handshake"
+	"weir/internal/sys/steady"
 )
 
 // deadVoterTimeout is the config for how long a voter is dead before it is replaced.
@@ -66,7 +67,7 @@ func (q *Quorum) notePresence(id int32, p Presence) {
 // statusResponse is the response to rpc.Status.
 type statusResponse struct {
 	nodeStatus
-	Self    *Presence  `json:",omitempty"` // nil from a node of an earlier version
+	Self    *Presence  `json:",omitempty"` // nil unless the node runs the quorum
 	Peer    *raft.Peer `json:",omitempty"`
 	Remains *Remains   `json:",omitempty"`
 }
@@ -86,19 +87,28 @@ func (q *Quorum) probe(ctx context.Context) {
 	var all sync.WaitGroup
 	for _, s := range servers {
 		all.Go(func() {
-			var st statusResponse
-			err := q.cfg.Calls.Call(ctx, q.cfg.Nodes.Address(s.ID), rpc.Status, struct{}{}, &st)
-			switch {
-			case err != nil || st.Self != nil && (st.Self.Node != s.ID || !st.Led):
-				q.updateReport(s.ID, func(n *nodeReport) { n.failed = true })
-			case st.Self != nil:
+			st, err := askUntilLed(ctx, q.cfg.Calls.Call, q.cfg.Nodes.Address(s.ID))
+			if err == nil && st.Self != nil && st.Self.Node == s.ID && st.Led {
 				q.notePresence(s.ID, *st.Self)
-			default:
-				q.updateReport(s.ID, func(n *nodeReport) { n.failed = false })
+			} else {
+				q.updateReport(s.ID, func(n *nodeReport) { n.failed = true })
 			}
 		})
 	}
 	all.Wait()
+}
+
+// askUntilLed returns a node's status, and asks again while the node knows no leader, until ctx ends. A new
+// leader serves once a majority has heard from it, so the others can still be unaware of it.
+func askUntilLed(ctx context.Context, call caller, address string) (statusResponse, error) {
+	for {
+		var st statusResponse
+		err := call(ctx, address, rpc.Status, struct{}{}, &st)
+		isUnaware := err == nil && st.Self != nil && !st.Led
+		if !isUnaware || steady.Sleep(ctx, probeTimeout/20) != nil {
+			return st, err
+		}
+	}
 }
 
 // silence returns for how long a node has not been live. The caller holds the lock.
@@ -123,7 +133,7 @@ func (q *Quorum) missesVoter() bool {
 func (q *Quorum) view() view {
 	q.notePresence(q.cfg.NodeID, q.currentPresence())
 	img, servers, now := q.cfg.Node.Image(), q.cfg.Node.Servers(), q.cfg.Now()
-	v := view{leader: q.cfg.NodeID, upgraded: img.AllSupport(controller.HealingVersion)}
+	v := view{leader: q.cfg.NodeID}
 	r := q.lockReports()
 	defer r.mu.Unlock()
 	static := map[int32]bool{}

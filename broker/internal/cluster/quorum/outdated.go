@@ -1,6 +1,7 @@
 package quorum
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"net"
@@ -83,9 +84,9 @@ func (a *age) pause(current bool) time.Duration {
 type report struct {
 	raft.Server
 	nodeStatus
-	isOld   bool // the node runs a version that does not watch its disks
-	isUnfit bool // see Presence.Unfit
-	err     error
+	isTooOld bool // see controller.IsTooOld
+	isUnfit  bool // see Presence.Unfit
+	err      error
 }
 
 // hasAllMetadata reports whether this node has applied what the active controller has. If this node
@@ -109,7 +110,10 @@ func (q *Quorum) hasAllMetadata(timeout time.Duration) (current, urgent bool) {
 				// Only this call is slow. Asking all nodes, or dropping the clients, would add load.
 				return true, false
 			}
-			if r.err == nil && (r.Led || r.isOld) { // old versions do not all report Led
+			if r.isTooOld && q.refused.IsNew(q.cfg.Now(), s.Address, tooOld) {
+				q.cfg.Log.Warn("the active controller "+tooOld, "controller", id)
+			}
+			if r.err == nil && r.Led {
 				if node.AppliedIndex() < r.Applied && !q.cfg.Disks.Sick() {
 					// A commit arrives up to two round trips later, so a distant node would never keep up with
 					// steady changes. The caller checks q.ctx.
@@ -219,5 +223,7 @@ func (q *Quorum) askStatus(ctx context.Context, call caller, s raft.Server) repo
 	if err != nil {
 		q.prober.Doubt(s.ID)
 	}
-	return report{Server: s, nodeStatus: st.nodeStatus, isOld: st.Self == nil, isUnfit: st.Self != nil && st.Self.Unfit, err: err}
+	self := cmp.Or(st.Self, new(Presence))
+	isTooOld := st.Applied > 0 && controller.IsTooOld(self.Features) // a node without metadata names no features
+	return report{Server: s, nodeStatus: st.nodeStatus, isTooOld: isTooOld, isUnfit: self.Unfit, err: err}
 }

@@ -53,9 +53,6 @@ func (m member) candidate() bool {
 type view struct {
 	leader  int32
 	members []member // ordered by id
-	// upgraded is set if no broker runs a version that would misread a moved vote as an operator's
-	// decision.
-	upgraded bool
 }
 
 type action int
@@ -107,8 +104,6 @@ func (v view) nextStep() step {
 	case len(seats)+2 <= raft.MaxVoters && len(next) > 1 &&
 		(dependsOnRack(seats) || !dependsOnRack(slices.Concat(seats, next[:2]))):
 		return stepFor(promote, next[0], "the cluster has enough nodes for two more voters")
-	case !v.upgraded:
-		return step{}
 	}
 	return v.startMove(seats, next)
 }

@@ -60,7 +60,7 @@ func settle(t *testing.T, v view) view {
 
 // grown returns a cluster whose nodes have joined one by one. Each letter is a rack; - is none.
 func grown(t *testing.T, racks string) view {
-	v := view{leader: 1, upgraded: true}
+	v := view{leader: 1}
 	for i, rack := range racks {
 		m := member{id: int32(i + 1), live: true, ready: true}
 		if rack != '-' {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 
 	"weir/broker/internal/cluster/lineage"
 	"weir/broker/internal/cluster/rpc"
@@ -23,14 +24,10 @@ type Presence struct {
 	Ready       bool   // whether the node has all metadata that it knows to be committed
 	Index       int64  // the last entry of the metadata log that it has applied
 	Empty       bool   // whether the node has no log at all
-	// Features are the feature levels that the node supports. A node of an earlier version does not
-	// send them, and checks by itself whether it can read the metadata.
+	// Features are the feature levels that the node supports.
 	Features []controller.FeatureRange `json:",omitempty"`
 
-	// A node of an earlier version sends none of the following.
-
-	// Complete is like Ready, but also set if the node has lost a vote. Only a leader of an earlier
-	// version, which does not record why, relies on the node not to ask for another.
+	// Complete is like Ready, but also set if the node has lost a vote.
 	Complete bool    `json:",omitempty"`
 	Unfit    bool    `json:",omitempty"` // its metadata disk is hung or full, or its metadata was corrupt
 	Rack     string  `json:",omitempty"`
@@ -115,6 +112,8 @@ func sendPresenceBy(ctx context.Context, call caller, c *rpc.Calls, address stri
 		switch {
 		case a.Recovery == nil && c.Generation() != 0:
 			return Admission{}, fmt.Errorf("the node at %s predates the cluster's recovery", address)
+		case a.Ends && strings.HasPrefix(a.Refused, excludedPrefix):
+			return a, newExcludedError(ctx, c, address, a.Refused)
 		case a.Ends:
 			return a, fmt.Errorf("%w: %s", ErrEnds, a.Refused)
 		case a.Refused != "":

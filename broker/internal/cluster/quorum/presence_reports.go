@@ -95,7 +95,7 @@ func (q *Quorum) AttendOnce(ctx context.Context) time.Duration {
 			return attendLater
 		case errors.Is(err, ErrEnds):
 			// the cluster would count this process's acknowledgements for the other one
-			q.cfg.End(err)
+			q.end(ctx, err)
 		}
 		var denied *stream.Denied
 		notAdmitted := errors.Is(err, ErrNotAdmitted)

@@ -9,7 +9,6 @@ import (
 
 	"weir/broker/internal/cluster/probe"
 	"weir/internal/report/reach"
-	"weir/internal/sys/syserr"
 )
 
 // newProber returns a Prober of the addresses that carry the metadata. Its results are only reported.
@@ -59,13 +58,6 @@ func (q *Quorum) probeNode(ctx context.Context, t probe.Target) error {
 	who, err := q.cfg.Calls.WhoIs(ctx, t.Address)
 	if err == nil && who.Node != t.ID {
 		return fmt.Errorf("%w (node %d)", probe.ErrWrongNode, who.Node)
-	}
-	// A broker of an earlier release that is still starting responds neither to credentials nor to a silent connection.
-	b := q.cfg.Node.Image().Broker(t.ID)
-	mayLackRoute := err != nil && !syserr.IsRefused(err) && (b == nil || b.Fenced) && !q.Voters()[t.ID]
-	if mayLackRoute && !q.cfg.Settings.HasRole("broker") {
-		return fmt.Errorf("%w. If it is a PLAINTEXT broker of an earlier release, upgrade it, or set "+
-			"security.inter.broker.protocol=PLAINTEXT on the controllers", err)
 	}
 	return err
 }

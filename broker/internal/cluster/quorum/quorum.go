@@ -132,6 +132,10 @@ func appendJSON(dst []byte, v any) ([]byte, error) {
 	return append(dst, text...), err
 }
 
+// tooOld is the reason and the remedy for a node that controller.IsTooOld recognizes.
+const tooOld = "runs a release of Weir that is too old to share a cluster with the new one: upgrade all nodes to " +
+	"release 994f6ac first, or stop all nodes and start them with the new release"
+
 // Admit admits a node to the cluster. It adds the node to the quorum's configuration, at first
 // without a vote. If this node is not the leader, the response has the leader's address.
 func (q *Quorum) Admit(p Presence) Admission {
@@ -154,13 +158,16 @@ func (q *Quorum) Admit(p Presence) Admission {
 		return q.refuse(p, fmt.Sprintf("this is cluster %s, not %s", img.ClusterID, p.Cluster), false)
 	case p.Address == "":
 		return q.refuse(p, "the node has no address", false)
+	case controller.IsTooOld(p.Features):
+		// It need not end. Otherwise one upgraded node would stop all others by becoming the leader.
+		return q.refuse(p, "the node "+tooOld, false)
 	}
 	if q.cfg.Single != nil && p.Empty {
 		if why := q.cfg.Single(); why != "" {
 			return q.refuse(p, why, true)
 		}
 	}
-	if f, level, bad := img.Unserved(p.Features); bad && p.Empty && len(p.Features) > 0 {
+	if f, level, bad := img.Unserved(p.Features); bad && p.Empty {
 		// the node would end, and stay in the configuration
 		why := fmt.Sprintf("the cluster has %s at level %d, but the node supports %d to %d", f.Name,
 			level, f.Min, f.Max)
@@ -324,7 +331,7 @@ func (q *Quorum) checkNodeID(p Presence, holder string) string {
 }
 
 // isFree reports whether a node id is unused: no broker is registered with it, and no partition
-// names it.
+// names it. The id of a node that was given up is free too, so that a new node takes over its replicas.
 func (q *Quorum) isFree(id int32) bool {
 	img := q.cfg.Node.Image()
 	if img.Broker(id) != nil {
@@ -333,7 +340,7 @@ func (q *Quorum) isFree(id int32) bool {
 	for t := range img.Topics() {
 		for _, p := range t.Partitions {
 			if slices.Contains(p.Replicas, id) {
-				return false
+				return img.IsGivenUp(q.cfg.Settings, id)
 			}
 		}
 	}

@@ -16,6 +16,7 @@ import (
 	"weir/config"
 	"weir/controller"
 	"weir/controller/raft"
+	"weir/internal/testkit/synctest"
 	"weir/internal/testkit/testwait"
 	"weir/protocol"
 )
@@ -73,13 +74,13 @@ func TestAdmitAsksWithoutLock(t *testing.T) {
 	asked := make(chan time.Duration)
 	go func() {
 		begin := time.Now()
-		q.Admit(Presence{Node: 9, Address: "127.0.0.1:1"})
+		q.Admit(Presence{Features: controller.SupportedFeatures, Node: 9, Address: "127.0.0.1:1"})
 		asked <- time.Since(begin)
 	}()
 	var longest time.Duration
 	for {
 		begin := time.Now()
-		if got := q.Admit(Presence{Node: 1, Address: "127.0.0.1:2"}); !got.Ends {
+		if got := q.Admit(Presence{Features: controller.SupportedFeatures, Node: 1, Address: "127.0.0.1:2"}); !got.Ends {
 			t.Fatalf("%+v", got)
 		}
 		longest = max(longest, time.Since(begin))
@@ -98,13 +99,32 @@ func TestAdmitAsksWithoutLock(t *testing.T) {
 func TestDeadNodeGetsNoVote(t *testing.T) {
 	q := alone(t)
 	for id := int32(2); id <= 3; id++ {
-		q.Admit(Presence{Node: id, Address: fmt.Sprint("127.0.0.1:", id-1), Votes: true, Ready: true, Index: q.cfg.Node.LastIndex()})
+		q.Admit(Presence{Features: controller.SupportedFeatures, Node: id, Address: fmt.Sprint("127.0.0.1:", id-1), Votes: true, Ready: true, Index: q.cfg.Node.LastIndex()})
 	}
 	if q.view().nextStep().action != promote {
 		t.Fatal("by their reports, the nodes are not due to get votes")
 	}
 	if err := q.keepOnce(); err != nil || len(q.Voters()) != 1 {
 		t.Errorf("voters %v, error %v", q.Voters(), err)
+	}
+}
+
+// Right after an election, a voter that has not heard from the new leader is not offline.
+func TestProbeWaitsForUnawareVoter(t *testing.T) {
+	for unaware, wantLed := range map[time.Duration]bool{0: true, probeTimeout / 2: true, time.Hour: false} {
+		synctest.Test(t, func(t *testing.T) {
+			ctx, cancel := context.WithTimeout(t.Context(), probeTimeout)
+			defer cancel()
+			elected := time.Now()
+			st, err := askUntilLed(ctx, func(_ context.Context, _ string, _ rpc.Kind, _, response any) error {
+				st := response.(*statusResponse)
+				st.Self, st.Led = new(Presence), time.Since(elected) >= unaware
+				return nil
+			}, "voter")
+			if err != nil || st.Led != wantLed {
+				t.Errorf("unaware for %v: led %v, error %v", unaware, st.Led, err)
+			}
+		})
 	}
 }
 
@@ -154,5 +174,55 @@ func TestFrozenSurvivorIsAskedOnce(t *testing.T) {
 	_, err := AskRemains(t.Context(), calls, protocol.UUID{}, "frozen:1", false)
 	if !strings.Contains(fmt.Sprint(err), "does not respond") || dials > 2 {
 		t.Errorf("after %d connections: %v", dials, err)
+	}
+}
+
+// The rejection covers controllers too, which never register. It does not end the node.
+func TestTooOldNodeIsRejected(t *testing.T) {
+	q := alone(t)
+	var log strings.Builder
+	q.cfg.Log = slog.New(slog.NewTextHandler(&log, nil))
+	for _, features := range [][]controller.FeatureRange{nil, {{Name: controller.RecoveryVersion, Max: 1}}} {
+		a := q.Admit(Presence{Node: 2, Address: "127.0.0.1:1", Features: features})
+		if !strings.Contains(a.Refused, "994f6ac first, or stop all nodes") || a.Ends {
+			t.Errorf("the response to the features %v is %+v", features, a)
+		}
+	}
+	if n := strings.Count(log.String(), tooOld); n != 1 || len(q.cfg.Node.Servers()) != 1 {
+		t.Errorf("the remedy is logged %d times, and the quorum is %v", n, q.cfg.Node.Servers())
+	}
+}
+
+// Such a survivor would not limit the positions and transactions that the recovery leaves behind.
+func TestTooOldSurvivorStopsRecovery(t *testing.T) {
+	cfg := rpc.Config{Settings: alone(t).cfg.Settings, NodeID: 2, Log: slog.New(slog.DiscardHandler),
+		Endpoints: []config.Listener{{Name: "PLAINTEXT", InterBroker: true}}}
+	survivor := rpc.New(cfg)
+	defer survivor.Close()
+	cfg.NodeID, cfg.Dial = 1, func(context.Context, string, string) (net.Conn, error) {
+		here, there := net.Pipe()
+		go func() {
+			var first [1]byte
+			if _, err := there.Read(first[:]); err == nil {
+				_ = survivor.Accept(there, first[:]) // the caller gets the error
+			}
+		}()
+		return here, nil
+	}
+	calls := rpc.New(cfg)
+	defer calls.Close()
+	survivor.SetCluster("cluster", 2)
+	calls.SetCluster("cluster", 1)
+	for _, settles := range []bool{false, true} {
+		survivor.SetHandlers(map[rpc.Kind]rpc.Handler{rpc.Status: ServeRemains(func(bool) (Remains, error) {
+			return Remains{Node: 2, ClusterID: "cluster", Stopped: true, Settles: settles}, nil
+		})})
+		_, err := AskRemains(t.Context(), calls, protocol.UUID{}, "survivor:1", false)
+		if isRejected := strings.Contains(fmt.Sprint(err), "too old"); isRejected == settles {
+			t.Errorf("Settles is %v, and the command's question returns %v", settles, err)
+		}
+		if r, _ := PeekRemains(t.Context(), calls, "survivor:1", false, false); (r != nil) != settles {
+			t.Errorf("Settles is %v, and an automatic recovery gets %+v", settles, r)
+		}
 	}
 }

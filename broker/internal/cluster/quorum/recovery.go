@@ -6,12 +6,15 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"net"
 	"os"
 	"path/filepath"
 	"slices"
 	"time"
 
+	"weir/broker/internal/cluster/rpc"
 	"weir/controller"
+	"weir/internal/text/remedy"
 	"weir/membership/stream"
 	"weir/wal/vfs"
 )
@@ -75,11 +78,8 @@ func LoadRecovery(dir string) (r Recovery, err error) {
 	return r, nil
 }
 
-// Save stores the recovery in a metadata directory.
-func (r Recovery) Save(dir string) error { return r.SaveFS(nil, dir) }
-
-// SaveFS is Save on a file system. Nil means vfs.OS.
-func (r Recovery) SaveFS(fsys vfs.FS, dir string) error {
+// Save stores the recovery in a metadata directory. A nil fsys means vfs.OS.
+func (r Recovery) Save(fsys vfs.FS, dir string) error {
 	if fsys == nil {
 		fsys = vfs.OS
 	}
@@ -100,9 +100,40 @@ func (r Recovery) SaveFS(fsys vfs.FS, dir string) error {
 	return err
 }
 
-const oldNode = "the cluster was recovered without this node, according to the node at %s. If that is a copy, stop it and " +
-	"start this node again. Otherwise start this node on empty directories with cluster.join, or recover the cluster " +
-	"again with it to use its records (docs/backup.md)"
+// The rejected node recognizes excludedPrefix, so it must not be reworded.
+const (
+	excludedPrefix = "the cluster was recovered without this node"
+	oldNode        = excludedPrefix + ", according to the node at %s. If that is a copy, stop it and " +
+		"start this node again. Otherwise start this node on empty directories with cluster.join, or recover the cluster " +
+		"again with it to use its records (docs/backup.md)"
+)
+
+// excludedError is the rejection of a node by a later generation that does not admit it.
+type excludedError struct {
+	error          // wraps ErrEnds
+	node    int32  // that has rejected this one; -1 if unknown
+	address string // of that node
+}
+
+func newExcludedError(ctx context.Context, c *rpc.Calls, address, reason string) error {
+	e := &excludedError{fmt.Errorf("%w: %s", ErrEnds, reason), -1, address}
+	if who, err := c.WhoIs(ctx, address); err == nil && who.Node >= 0 {
+		e.node, e.error = who.Node, fmt.Errorf("%w. In that recovery, --prefer %d keeps what clients have written since", e.error, who.Node)
+	}
+	return e
+}
+
+func (e *excludedError) Unwrap() error { return e.error }
+
+// Remedies implements remedy.Error. Clients have used the other node's history since the recovery, so it is preferred.
+func (e *excludedError) Remedies() []remedy.Remedy {
+	host, _, _ := net.SplitHostPort(e.address) // any error: the user supplies the service's name
+	return []remedy.Remedy{
+		remedy.Recover{When: "To bring this node back with its records, unless it or " + e.address + " is a copy of a live cluster's node",
+			Prefer: &e.node, Host: host},
+		remedy.StartEmpty,
+	}
+}
 
 // answerPresence responds to the Presence of a node of any generation.
 func (q *Quorum) answerPresence(p Presence, from stream.Generation) (Admission, error) {
@@ -140,7 +171,7 @@ func (q *Quorum) sendPresence(ctx context.Context, address string, p Presence) (
 	q.adopting.Lock()
 	defer q.adopting.Unlock()
 	if a.Recovery.Generation.IsAfter(q.cfg.Calls.Generation()) {
-		if err := a.Recovery.SaveFS(q.cfg.MetadataFS, q.cfg.MetadataPath); err != nil {
+		if err := a.Recovery.Save(q.cfg.MetadataFS, q.cfg.MetadataPath); err != nil {
 			q.cfg.Log.Warn("cannot save the cluster's recovery state", "error", err.Error())
 			return a, err
 		}
@@ -177,7 +208,16 @@ func (q *Quorum) checkRival(address string) error {
 func (q *Quorum) meetOtherGenerations(ctx context.Context) {
 	for _, address := range q.cfg.Calls.TakeOtherGenerations() {
 		if _, err := q.sendPresence(ctx, address, q.currentPresence()); errors.Is(err, ErrEnds) {
-			q.cfg.End(err)
+			q.end(ctx, err)
 		}
+	}
+}
+
+// end ends the run after a rejection with ErrEnds. A recovery excludes only data, so a node without any starts over.
+func (q *Quorum) end(ctx context.Context, err error) {
+	if e, ok := errors.AsType[*excludedError](err); ok && q.cfg.Lineage.HasNoData() {
+		q.cfg.Lineage.StartOver(ctx, e.address)
+	} else {
+		q.cfg.End(err)
 	}
 }

@@ -28,14 +28,13 @@ func (q *Quorum) stepBack(timeout time.Duration) {
 // tells whether this node can save a vote, which a full disk does in its reserve.
 //
 // An election succeeds only if a majority saves its votes within the election timeout. If the other
-// disks are slow too, a slow controller is better than none. A node of an earlier version reports
-// nothing about its disks, which is no reason to hold no election.
+// disks are slow too, a slow controller is better than none.
 func betterVoters(others []report, canVote bool) []succession.Voter {
 	majority := (len(others)+1)/2 + 1
 	if canVote {
 		majority--
 	}
-	prompt := slices.DeleteFunc(others, func(r report) bool { return r.err != nil || !r.Prompt && !r.isOld })
+	prompt := slices.DeleteFunc(others, func(r report) bool { return r.err != nil || !r.Prompt })
 	if len(prompt) < majority {
 		return nil
 	}

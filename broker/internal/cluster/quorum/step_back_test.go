@@ -11,7 +11,7 @@ import (
 func TestBetterVoters(t *testing.T) {
 	healthy, ahead := report{nodeStatus: nodeStatus{Prompt: true}}, report{nodeStatus: nodeStatus{Prompt: true, End: 1}}
 	full, slow := report{nodeStatus: nodeStatus{Prompt: true, Sick: true}}, report{}
-	old, down := report{isOld: true}, report{isOld: true, err: io.EOF}
+	down := report{err: io.EOF}
 	for name, test := range map[string]struct {
 		others  []report // the nodes 2, 3 and so on
 		canVote bool
@@ -22,9 +22,7 @@ func TestBetterVoters(t *testing.T) {
 		"all are full":               {[]report{full, full}, true, nil},
 		"no majority is prompt":      {[]report{healthy, slow}, false, nil},
 		"this node completes it":     {[]report{healthy, down}, true, []int32{2}},
-		"a stopped node is not old":  {[]report{healthy, down}, false, nil},
-		"voters of earlier versions": {[]report{old, old}, false, []int32{2, 3}},
-		"an unknown voter is last":   {[]report{old, healthy}, false, []int32{3, 2}},
+		"a stopped node has no vote": {[]report{healthy, down}, false, nil},
 		"a rejoining voter is none":  {[]report{{nodeStatus: healthy.nodeStatus, isUnfit: true}, healthy}, true, []int32{3}},
 		"two voters":                 {[]report{healthy}, false, nil},
 	} {

@@ -11,11 +11,12 @@ import (
 type storageUpdate struct {
 	Node    int32
 	Storage controller.NodeStorage
+	Always  bool `json:",omitempty"` // even if the metadata has it
 }
 
-// RecordStorage asks the active controller to record this node's directories. One of an earlier version ignores that.
+// RecordStorage asks the active controller to record this node's directories.
 func (q *Quorum) RecordStorage(ctx context.Context, storage controller.NodeStorage) error {
-	u := storageUpdate{q.cfg.NodeID, storage}
+	u := storageUpdate{q.cfg.NodeID, storage, q.cfg.Settings.IsSet(controller.LostDirsConfig)}
 	switch id, address := q.cfg.Node.LeaderAddress(); {
 	case id < 0:
 		return errNoLeader
@@ -27,7 +28,7 @@ func (q *Quorum) RecordStorage(ctx context.Context, storage controller.NodeStora
 }
 
 func (q *Quorum) storeStorage(ctx context.Context, u storageUpdate) error {
-	if q.cfg.Node.Serving() && q.cfg.Node.Image().Storage(u.Node).Equal(u.Storage) {
+	if !u.Always && q.cfg.Node.Serving() && q.cfg.Node.Image().Storage(u.Node).Equal(u.Storage) {
 		return nil
 	}
 	ctx, cancel := handshake.WithTimeout(ctx, changeTimeout)

@@ -42,8 +42,6 @@ func (r report) health() succession.Health {
 		return succession.Unfit
 	case r.Prompt:
 		return succession.Healthy
-	case r.isOld:
-		return succession.Unknown
 	}
 	return succession.Slow
 }

@@ -22,7 +22,7 @@ import (
 // metadata that they have.
 const surveyTimeout = time.Second
 
-// statusQuestion is the question of rpc.Status. Nodes of an earlier version ignore it.
+// statusQuestion is the question of rpc.Status.
 type statusQuestion struct {
 	Details bool    `json:",omitempty"`
 	Remains bool    `json:",omitempty"` // for a recovery
@@ -107,11 +107,8 @@ func (q *Quorum) readDetails(ctx context.Context, servers []raft.Server) map[int
 // findLeader returns the node that says that it is the active controller. This node's own view is
 // not enough: it names a dead leader until its election timeout.
 func (q *Quorum) findLeader(known map[int32]nodeStatus) nodeLeader {
-	id, term, ok := q.cfg.Node.Leader()
+	_, term, _ := q.cfg.Node.Leader()
 	leader := nodeLeader{-1, term, q.cfg.Node.CommitIndex()}
-	if st := known[id]; ok && st.Led && st.Details == nil { // a node of an earlier version
-		leader = nodeLeader{id, term, st.Applied}
-	}
 	for id, st := range known {
 		if d := st.Details; d != nil && d.Active && (leader.id < 0 || d.Term > leader.term) {
 			leader = nodeLeader{id, d.Term, d.Committed}
@@ -137,8 +134,7 @@ func (q *Quorum) surveyOf(ctx context.Context, known map[int32]nodeStatus) *stat
 	img := q.cfg.Node.Image()
 	survey.Offline, survey.Emptied = img.WithPolicy(img.DiagnoseOffline(), q.cfg.Settings), emptiedByTopic(img)
 	if r := img.AutomaticRecovery(); r.Number > 0 {
-		survey.AutomaticRecovery = &status.AutomaticRecovery{Number: r.Number, At: time.UnixMilli(r.AtMs).UTC(),
-			Nodes: r.Emptied, Partitions: r.Partitions}
+		survey.AutomaticRecovery = describeRecovery(&r)
 	}
 	survey.VolumesAtRisk, survey.Waiting = volumesAtRisk(img, q.cfg.Node.Servers()), q.cfg.Lineage.Problem()
 	for t := range img.Topics() {
@@ -190,4 +186,12 @@ func emptiedByTopic(img *controller.Image) (all []status.Emptied) {
 		e.At = time.UnixMilli(max(p.AtMs, e.At.UnixMilli())).UTC()
 	}
 	return all
+}
+
+func describeRecovery(r *controller.AutomaticRecovery) *status.AutomaticRecovery {
+	if r == nil {
+		return nil
+	}
+	return &status.AutomaticRecovery{Number: r.Number, At: time.UnixMilli(r.AtMs).UTC(), Nodes: r.Emptied, Partitions: r.Partitions,
+		OnlyVoters: r.OnlyVoters, Earlier: describeRecovery(r.Earlier)}
 }

@@ -12,7 +12,6 @@ import (
 	"weir/broker/internal/cluster/quorum"
 	"weir/controller"
 	"weir/controller/raft"
-	"weir/protocol"
 )
 
 // An emptied voter recovers a lost quorum without a command only if all of this holds (decision 0038):
@@ -23,8 +22,10 @@ import (
 //  3. Every missing directory is given up, because the recovery gives up all of them.
 //  4. The plan needs no choice, and changes no survivor's files.
 //  5. It has the lowest id of the emptied voters, so that there are no rival recoveries.
+//
+// If no voter is emptied, the same holds for one survivor: see findRunner.
 
-// Automatic is a Request of an emptied node. Self needs only its Address and Seeds.
+// Automatic is a Request of an emptied node, whose Self needs only its Address and Seeds, or of a survivor.
 type Automatic struct {
 	Request
 	AskBriefly Ask // without the logs
@@ -63,11 +64,14 @@ func (q Automatic) NewPlan(ctx context.Context) (*Plan, error) {
 	if lost.Survivor = newest.Node; len(lost.Silent)+len(lost.Missing) > 0 || lost.Obstacle != "" {
 		return nil, lost
 	}
-	if lost.Emptied[0] != q.Self.Node {
+	if runner, _ := lost.RunsOn(); runner != q.Self.Node {
 		return nil, nil
 	}
 	q.automatic = &controller.AutomaticRecovery{Number: img.AutomaticRecovery().Number + 1, AtMs: q.NowMs,
-		Emptied: all.where(func(m *member) bool { return m.Emptied }).ids(), Partitions: all.countIncomplete(img)}
+		Emptied: all.where(func(m *member) bool { return m.Emptied }).ids()}
+	if len(lost.Emptied) == 0 {
+		q.automatic.Emptied = append(q.automatic.Emptied, absent...)
+	}
 	p, err := NewPlan(ctx, q.Request)
 	switch {
 	case errors.Is(err, quorum.ErrLed) || ctx.Err() != nil:
@@ -82,7 +86,7 @@ func (q Automatic) NewPlan(ctx context.Context) (*Plan, error) {
 	return p, nil
 }
 
-// findObstacles returns nil if no emptied voter has to act. absent are the silent members that an operator has given up.
+// findObstacles returns nil if no node like this one has to act. absent are the silent members that an operator has given up.
 func (all members) findObstacles(q Request, metadata raft.Copy, img *controller.Image) (_ *lineage.LostQuorumError, absent []int32) {
 	lost, voters, intact := &lineage.LostQuorumError{Servers: metadata.Servers}, 0, 0
 	ids := map[int32]bool{} // whether the member is a voter
@@ -101,12 +105,16 @@ func (all members) findObstacles(q Request, metadata raft.Copy, img *controller.
 		if ids[id] {
 			voters++
 		}
-		switch dirs := img.ExpectedDirs(id, false); {
-		case m == nil && controller.AreGivenUp(q.Settings, dirs):
+		dirs := img.ExpectedDirs(id, false)
+		names := controller.SilentDirNames(metadata.Term, metadata.Index, dirs...)
+		// Plain ids may be left from an earlier loss. They count only beside an emptied voter, which no restart causes.
+		isGivenUp := controller.AreGivenUp(q.Settings, names) || q.Self.Emptied && controller.AreGivenUp(q.Settings, dirs)
+		switch {
+		case m == nil && isGivenUp:
 			absent = append(absent, id)
 			continue
 		case m == nil:
-			lost.Silent, lost.GiveUp = append(lost.Silent, id), append(lost.GiveUp, dirs...)
+			lost.Silent, lost.GiveUp = append(lost.Silent, id), append(lost.GiveUp, names...)
 			continue
 		case m.Rejoining || m.Stopped && m != all[0]:
 			lost.Obstacle = fmt.Sprintf("node %d has damaged metadata, or runs weir cluster recover", id)
@@ -120,16 +128,19 @@ func (all members) findObstacles(q Request, metadata raft.Copy, img *controller.
 			if waits {
 				storage.Policy = controller.WaitForData
 			}
-			if !img.GivesUp(q.Settings, storage, d.ID, false) {
+			wasGivenUpAsSilent := controller.AreGivenUp(q.Settings, controller.SilentDirNames(metadata.Term, metadata.Index, d.ID))
+			if !wasGivenUpAsSilent && !img.GivesUp(q.Settings, storage, d.ID, false) {
 				lost.Missing = append(lost.Missing, fmt.Sprintf("directory %s of node %d", cmp.Or(d.Path, d.ID), id))
 				lost.Lacking, lost.GiveUp = append(lost.Lacking, id), append(lost.GiveUp, d.ID)
 			}
 		}
 	}
-	if len(lost.Emptied) == 0 || 2*intact > voters {
+	if hasEmptiedVoter := len(lost.Emptied) > 0; hasEmptiedVoter != q.Self.Emptied || 2*intact > voters {
 		return nil, nil
+	} else if !hasEmptiedVoter {
+		lost.Runner = all.findRunner(ids)
 	}
-	if lost.Emptied[0] == q.Self.Node && !q.Settings.HasRole("controller") {
+	if runner, _ := lost.RunsOn(); runner == q.Self.Node && !q.Settings.HasRole("controller") {
 		lost.Obstacle = fmt.Sprintf("voter %d no longer has controller in process.roles", q.Self.Node)
 	}
 	if lost.Obstacle != "" {
@@ -140,7 +151,7 @@ func (all members) findObstacles(q Request, metadata raft.Copy, img *controller.
 
 // missingDirs returns what a member lacks of the newest metadata's directories, and completes its Storage.
 func (m *member) missingDirs(img *controller.Image) (missing []controller.NodeDir) {
-	if m.Storage == nil { // of an earlier version, which cannot tell what is still mounted
+	if m.Storage == nil { // only brief remains say what is still mounted
 		m.Storage = &controller.NodeStorage{Dirs: []controller.NodeDir{{ID: m.Directory}}}
 		for _, id := range m.Dirs {
 			m.Storage.Dirs = append(m.Storage.Dirs, controller.NodeDir{ID: id.String()})
@@ -158,23 +169,4 @@ func (m *member) missingDirs(img *controller.Image) (missing []controller.NodeDi
 		}
 	}
 	return missing
-}
-
-// countIncomplete returns the number of partitions whose complete replicas are all lost.
-func (all members) countIncomplete(img *controller.Image) (count int) {
-	for t := range img.Topics() {
-		for _, p := range t.Partitions {
-			if !slices.ContainsFunc(all, func(m *member) bool {
-				i, dir := slices.Index(p.Replicas, m.Node), protocol.UUID{}
-				if i >= 0 && i < len(p.Directories) {
-					dir = p.Directories[i]
-				}
-				isUnknown := dir == controller.DirMigrating || dir == controller.DirUnassigned
-				return (p.CountsAsComplete(m.Node) || i >= 0 && len(p.Replicas) == 1) && (slices.Contains(m.Dirs, dir) || isUnknown && !m.Emptied)
-			}) {
-				count++
-			}
-		}
-	}
-	return count
 }

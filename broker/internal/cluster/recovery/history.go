@@ -5,7 +5,9 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
+	"weir/broker/internal/replication/replica"
 	"weir/controller"
 )
 
@@ -37,7 +39,7 @@ func (m *member) conflictsWith(other *member) bool {
 			})
 		})
 	}
-	return m != other && (refutes(m, other) || refutes(other, m))
+	return m != other && (refutes(m, other) || refutes(other, m) || slices.Contains(m.forkedFrom, other))
 }
 
 func (all members) inConflict() members {
@@ -46,6 +48,7 @@ func (all members) inConflict() members {
 
 // chooseHistory marks the abandoned members, and returns the member with the newest metadata among the others.
 func (all members) chooseHistory(prefer *int32) (*member, error) {
+	all.findForks()
 	if prefer != nil {
 		preferred := all.find(*prefer)
 		for _, m := range all {
@@ -77,6 +80,46 @@ func (all members) rank(m *member) []int64 {
 	return rank
 }
 
+const timeFormat = "2006-01-02 15:04:05 UTC"
+
+// newestLog returns the log with the highest timestamp, or the zero value. It skips the topics that a cluster writes
+// to without any client.
+func (all members) newestLog() (newest replica.FoundLog) {
+	for _, m := range all {
+		for _, l := range m.Logs {
+			if _, isInternal := controller.InternalTopics[l.Topic]; !isInternal && l.Topic != "_schemas" && l.NewestMs > newest.NewestMs {
+				newest = l
+			}
+		}
+	}
+	return newest
+}
+
+func describeNewest(l replica.FoundLog) string {
+	if l.NewestMs <= 0 {
+		return "no record with a timestamp is known"
+	}
+	return fmt.Sprintf("the newest record is from %s, in %s-%d", time.UnixMilli(l.NewestMs).UTC().Format(timeFormat), l.Topic, l.ID.Partition)
+}
+
+// describeHistories returns a line for each history, the continuing one first, or nil if none is abandoned.
+func (all members) describeHistories() (lines []string) {
+	kept, rest := all.where(func(m *member) bool { return !m.abandoned }), all.where(func(m *member) bool { return m.abandoned })
+	if len(rest) == 0 {
+		return nil
+	}
+	lines = []string{fmt.Sprintf("Nodes %v continue: %s.", kept.ids(), describeNewest(kept.newestLog()))}
+	for len(rest) > 0 {
+		history := rest.where(func(m *member) bool { return !m.conflictsWith(rest[0]) })
+		line := fmt.Sprintf("Nodes %v are abandoned: %s.", history.ids(), describeNewest(history.newestLog()))
+		if history.newestLog().NewestMs > kept.newestLog().NewestMs {
+			line += fmt.Sprintf(" That is NEWER: if clients have used this history last, decline, and use --prefer %d.", rest[0].Node)
+		}
+		lines, rest = append(lines, line), rest.where(rest[0].conflictsWith)
+	}
+	return lines
+}
+
 func (all members) askForChoice() error {
 	var text strings.Builder
 	for _, m := range all.inConflict() {
@@ -86,10 +129,10 @@ func (all members) askForChoice() error {
 		}
 		changed := "at a recovery or snapshot"
 		if !m.Changed.IsZero() {
-			changed = m.Changed.UTC().Format("2006-01-02 15:04:05 UTC")
+			changed = m.Changed.UTC().Format(timeFormat)
 		}
-		fmt.Fprintf(&text, "\n  node %d differs from %v; metadata last changed %s; its end offsets add up to %d", m.Node,
-			all.where(m.conflictsWith).ids(), changed, offsets)
+		fmt.Fprintf(&text, "\n  node %d differs from %v; metadata last changed %s; its end offsets add up to %d; %s", m.Node,
+			all.where(m.conflictsWith).ids(), changed, offsets, describeNewest(members{m}.newestLog()))
 	}
 	return fmt.Errorf("the nodes have different histories, which cannot be ordered. Nothing was changed. Add --prefer NODE "+
 		"with one of these nodes to continue its history; the logs of the others are kept as stray logs:%s", &text)

@@ -18,6 +18,8 @@ type member struct {
 	quorum.Remains
 	reachedAt string // "" for the node that runs the command
 	abandoned bool   // its logs are from a history that does not continue
+
+	forkedFrom members // see findForks
 }
 
 // members begin with the node that runs the command. The others are ordered by id.
@@ -40,6 +42,16 @@ func (all members) ids() (ids []int32) {
 	}
 	slices.Sort(ids)
 	return ids
+}
+
+// findRunner returns the survivor that recovers a cluster without emptied voters: of those that can, the voter with the
+// lowest id, or else the node with the lowest id. It returns nil if none can.
+func (all members) findRunner(isVoter map[int32]bool) *int32 {
+	able := all.where(func(m *member) bool { return m.Recovers && !m.Emptied })
+	if ids := append(able.where(func(m *member) bool { return isVoter[m.Node] }).ids(), able.ids()...); len(ids) > 0 {
+		return &ids[0]
+	}
+	return nil
 }
 
 // takeInventory asks the standbys and the nodes in the options. Except for a new cluster, it also asks all nodes that
@@ -78,9 +90,14 @@ func takeInventory(ctx context.Context, q Request) (members, error) {
 			if r == nil {
 				continue
 			}
-			if other := all.find(r.Node); other == nil {
+			// An empty node without node.id takes the id that its address had, even if that node has only moved.
+			switch other := all.find(r.Node); {
+			case other == nil:
 				all = append(all, &member{Remains: *r, reachedAt: addresses[i]})
-			} else if other.Address != r.Address {
+			case other.Address == r.Address, r.Emptied && !other.Emptied:
+			case other.Emptied && !r.Emptied && other != all[0]:
+				*other = member{Remains: *r, reachedAt: addresses[i]}
+			default:
 				return nil, fmt.Errorf("the nodes at %s and %s both have id %d: stop one", other.Address, r.Address, r.Node)
 			}
 		}

@@ -45,7 +45,7 @@ type Summary struct {
 	Unknown, Adopted, Unreadable []string
 	Retained                     []string
 	NewClusterID                 string
-	Outdated                     []int32
+	Histories                    []string
 }
 
 // Order is what a recovery changes on a stopped node. Nodes send it to each other as JSON.
@@ -158,7 +158,7 @@ func (all members) summarize(metadata raft.Copy, img *controller.Image) Summary 
 	s := Summary{
 		ClusterID: img.ClusterID, NodeID: all[0].Node, Survivors: all.ids(), Entries: metadata.Index,
 		Stopped: all.where(isStopped).ids(), Abandoned: all.where(func(m *member) bool { return m.abandoned }).ids(),
-		Outdated: all.where(func(m *member) bool { return !m.Settles }).ids(),
+		Histories: all.describeHistories(),
 	}
 	for _, server := range metadata.Servers {
 		s.Lost = append(s.Lost, server.ID)
@@ -193,7 +193,7 @@ const skippedEntries = 100_000_000
 func (p *Plan) recoverImage(q Request, all members, metadata raft.Copy, img *controller.Image) (_ *controller.Image, err error) {
 	r := controller.Recovery{
 		Survivors: p.Survivors, Copies: map[controller.PartitionID][]controller.LogCopy{}, Epochs: map[controller.PartitionID]int32{},
-		Inspected: all.where(func(m *member) bool { return len(m.Unreadable) == 0 }).ids(), Settles: len(p.Outdated) == 0,
+		Inspected: all.where(func(m *member) bool { return len(m.Unreadable) == 0 }).ids(),
 	}
 	end, term := metadata.Index, metadata.Term
 	for _, m := range all {
@@ -240,6 +240,11 @@ func (p *Plan) recoverImage(q Request, all members, metadata raft.Copy, img *con
 		records = append(records, controller.Vote{State: controller.VoteChosen}.Records(p.NodeID)...)
 	}
 	if q.automatic != nil {
+		all.judgeLogs(img, metadata.Servers, &r, p.logsAreNewer)
+		q.automatic.Partitions, q.automatic.OnlyVoters = len(r.AtRisk), r.OnlyVoters
+		if len(r.AtRisk) == 0 {
+			q.automatic.Earlier = img.AutomaticRecovery().LastLossy()
+		}
 		records = append(records, q.automatic.Record())
 	}
 	if q.NewCluster {
@@ -259,6 +264,9 @@ func (p *Plan) recoverImage(q Request, all members, metadata raft.Copy, img *con
 	return img, err
 }
 
+// keptGenerations bounds Recovery.Contains. A volume that has missed more automatic recoveries needs a restore.
+const keptGenerations = 32
+
 func (p *Plan) writeOrders(q Request, all members, old raft.Copy, img *controller.Image) error {
 	last := all.lastRecovery()
 	next := quorum.Recovery{
@@ -267,6 +275,9 @@ func (p *Plan) writeOrders(q Request, all members, old raft.Copy, img *controlle
 	if q.automatic != nil {
 		next.Contains = map[stream.Generation]int64{all.find(p.Source).Recovery.Generation: old.Index}
 		maps.Copy(next.Contains, last.Contains)
+		if ends := slices.Sorted(maps.Values(next.Contains)); len(ends) > keptGenerations {
+			maps.DeleteFunc(next.Contains, func(_ stream.Generation, end int64) bool { return end < ends[len(ends)-keptGenerations] })
+		}
 	}
 	if p.NewClusterID != "" {
 		next.Clusters = slices.Concat(last.Clusters, []string{p.ClusterID, p.NewClusterID})

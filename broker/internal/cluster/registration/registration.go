@@ -215,8 +215,7 @@ func (r *Registration) register(ctx context.Context) error {
 	q.ClusterID = c.ClusterID
 	q.IncarnationID = c.Incarnation
 	q.Listeners = r.listeners()
-	for _, featureRange := range append(slices.Clip(controller.SupportedFeatures),
-		controller.LogReports, controller.LeaderlessReports, controller.ReachReports) {
+	for _, featureRange := range controller.BrokerFeatures() {
 		kf := kmsg.NewBrokerRegistrationRequestFeature()
 		kf.Name = featureRange.Name
 		kf.MinSupportedVersion = featureRange.Min

@@ -14,7 +14,6 @@ import (
 
 	"weir/config"
 	"weir/internal/net/handshake"
-	"weir/internal/text/repeats"
 	"weir/membership/stream"
 	"weir/protocol"
 )
@@ -97,7 +96,7 @@ type Calls struct {
 	place        atomic.Pointer[place] // nil until this node belongs to a cluster
 	clusterKnown chan struct{}         // closed when the cluster's id is known
 
-	otherClusters repeats.Filter
+	otherClusters otherClusters
 
 	handlers atomic.Pointer[map[Kind]Handler] // nil while the node is starting
 	early    atomic.Pointer[map[Kind]Handler] // used until then

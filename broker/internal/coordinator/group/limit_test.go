@@ -1,6 +1,7 @@
 package group
 
 import (
+	"bytes"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -57,10 +58,18 @@ func TestCommitOfLostTopic(t *testing.T) {
 			}
 			return coordinator.Unlimited(written, topic, partition)
 		})
-		if err := m.Replay(coordinator.Position{ProducerID: -1, LeaderEpoch: epoch}, coordinator.Record{
+		at, r := coordinator.Position{ProducerID: -1, LeaderEpoch: epoch}, coordinator.Record{
 			Key: appendOffsetKey(nil, "g", "t", 0), Value: appendOffsetValue(nil, 40, 7, "", 0, -1, protocol.UUID{15: 2}),
-		}); err != nil {
+		}
+		if err := m.Replay(at, r); err != nil {
 			t.Fatal(err)
+		}
+		exported := r.Value
+		if want == 0 {
+			exported = appendOffsetValue(nil, 0, -1, "", 0, -1, current)
+		}
+		if got, _ := m.LimitRecord(at, r); !bytes.Equal(got.Value, exported) {
+			t.Errorf("a commit of epoch %d is exported as %x, want %x", epoch, got.Value, exported)
 		}
 		q := &kmsg.OffsetFetchRequestGroup{Group: "g", Topics: []kmsg.OffsetFetchRequestGroupTopic{{Topic: "t", TopicID: current, Partitions: []int32{0}}}}
 		p := m.OffsetFetch(0, 1, 8, q, true).Replies[0].Response.(*kmsg.OffsetFetchResponseGroup).Topics[0].Partitions[0]

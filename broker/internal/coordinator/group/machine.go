@@ -116,6 +116,30 @@ func (m *Machine) hasLostTopic(topic string, c *committedOffset) bool {
 	return end != math.MaxInt64
 }
 
+// LimitRecord returns a record of the log with the offset that OffsetFetch returns for it. Other records, and those that
+// a load would skip, stay as they are.
+func (m *Machine) LimitRecord(at coordinator.Position, r coordinator.Record) (_ coordinator.Record, isChanged bool) {
+	k, err := decodeKey(r.Key)
+	isCommit := k.kind == typeOffsetCommit || k.kind == typeLegacyOffsetCommit
+	if err != nil || !isCommit || r.Value == nil {
+		return r, false
+	}
+	v, err := decodeOffsetValue(r.Value)
+	if err != nil {
+		return r, false
+	}
+	topic, c := string(k.topic), &committedOffset{partition: k.partition}
+	c.setValue(at, &v)
+	offset, _ := m.limited(topic, c)
+	if m.hasLostTopic(topic, c) {
+		v.topicID, _ = m.metadata.TopicID(topic)
+	} else if offset == c.offset {
+		return r, false
+	}
+	r.Value = appendOffsetValue(nil, offset, -1, c.metadata, v.committedAt, v.expiresAt, v.topicID)
+	return r, true
+}
+
 // SetConfig applies changed settings. It does not change timers that are already set.
 func (m *Machine) SetConfig(now int64, cfg *Config) coordinator.Effects {
 	m.cfg = cfg

@@ -83,16 +83,14 @@ func (c *shareGroup) stateName() string {
 	return "Stable"
 }
 
-// A share group has no committed offsets in this coordinator.
+// A share group has no committed offsets in this coordinator. As in Kafka, OffsetFetch finds none, without an error.
 
 func (c *shareGroup) checkCommit(
 	string, *string, int32, bool, int16,
 ) (partitionCheck, protocol.Code) {
 	return nil, protocol.GroupIDNotFound
 }
-func (c *shareGroup) checkFetch(*string, int32) protocol.Code {
-	return protocol.GroupIDNotFound
-}
+func (c *shareGroup) checkFetch(*string, int32) protocol.Code { return protocol.None }
 func (c *shareGroup) checkDelete() protocol.Code {
 	return protocol.GroupIDNotFound
 }

@@ -63,7 +63,7 @@ func TestGroupTypes(t *testing.T) {
 		{"OffsetCommit", "G U U U U U U G G U U", commits("b", 1)},
 		{"OffsetCommit of an administrator", "- - - - U - U G G - U", commits("", -1)},
 		{"TxnOffsetCommit", "- - - - - - - G G - -", commitsTxn},
-		{"OffsetFetch", "- - - - - - - G G - -", func(m *Machine, now int64) coordinator.Effects {
+		{"OffsetFetch", "- - - - - - - - - - -", func(m *Machine, now int64) coordinator.Effects {
 			return m.OffsetFetch(now, 1, 8, &kmsg.OffsetFetchRequestGroup{Group: "g", MemberEpoch: -1}, false)
 		}},
 		{"OffsetDelete", "G - - - - - - G G - -", deletesOffsets("t")},

@@ -41,7 +41,24 @@ func (m *Machine) limited(id string, s *state) *state {
 	return &next
 }
 
-// ExpectLostStates tells the machine that its log has lost records. Groups do not initialize a partition twice, so its
+// LimitRecord replays the next record of the log. If the resulting state is limited, it returns a snapshot of the limited
+// state to replace the record, because only a snapshot can move the start offset back.
+func (m *Machine) LimitRecord(at coordinator.Position, r coordinator.Record) (_ coordinator.Record, isChanged bool) {
+	_, id, err := decodeKey(r.Key)
+	if err != nil || m.Replay(at, r) != nil || r.Value == nil {
+		return r, false
+	}
+	stored := m.states[string(id)]
+	s := m.limited(string(id), stored)
+	if s == nil || s == stored {
+		return r, false
+	}
+	m.startOperation()
+	m.addSnapshot(string(id), s)
+	return m.effects.Records[0], true
+}
+
+// ExpectLostStates tells the machine that its log may lack records. Groups do not initialize a partition twice, so its
 // leader may then create a missing state: from what it has in memory, or by share.auto.offset.reset.
 func (m *Machine) ExpectLostStates() { m.hasLostStates = true }
 

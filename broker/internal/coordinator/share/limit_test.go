@@ -4,6 +4,7 @@ import (
 	"reflect"
 	"testing"
 
+	"weir/broker/internal/coordinator"
 	"weir/protocol"
 )
 
@@ -59,5 +60,27 @@ func TestLeaderReplacesLostState(t *testing.T) {
 		if code := b.write(k, &Write{LeaderEpoch: 2, Start: 20}); code != protocol.FencedLeaderEpoch {
 			t.Errorf("the write of an earlier leader returns %v", code)
 		}
+	}
+}
+
+// A machine without limits, like Kafka's, loads the limited state from the results of LimitRecord.
+func TestLimitRecord(t *testing.T) {
+	b, k := newBed(t), &Key{Group: "g", Topic: protocol.UUID{1}}
+	limiter, loaded := newBed(t).m, newBed(t).m
+	limiter.UseLimit(func(int32, protocol.UUID, int32) (int64, bool) { return 14, true })
+	export := func(e coordinator.Effects, wantChange bool) {
+		t.Helper()
+		r, isChanged := limiter.LimitRecord(coordinator.Position{}, e.Records[0])
+		if err := loaded.Replay(coordinator.Position{}, r); err != nil || isChanged != wantChange {
+			t.Errorf("the record has changed: %v; error %v", isChanged, err)
+		}
+		b.apply(e)
+	}
+	export(b.m.Initialize(b.now, 1, k, 0, 10), false)
+	export(b.m.Write(b.now, 1, k, &Write{Start: 10, Complete: 5, Batches: []Batch{{12, 16, stateAcknowledged, 1}}}), true)
+	export(b.m.Write(b.now, 1, k, &Write{Start: 11, Complete: 5}), true)
+	want := []Batch{{12, 13, stateAcknowledged, 1}}
+	if _, s := loaded.findState(k); s.startOffset != 11 || s.completeCount != 2 || !reflect.DeepEqual(s.batches, want) {
+		t.Errorf("the loaded state is %+v", s)
 	}
 }

@@ -141,7 +141,7 @@ func (m *Machine) addWanted(topic string, partitions ...int32) {
 // transaction if there is none. The argument client is the transaction.version that the producer
 // uses.
 func (s *step) addPartitions(id string, p producer, client int16) protocol.Code {
-	t := s.machine.txns[id]
+	t := s.machine.knownTxn(id)
 	switch {
 	case id == "":
 		return protocol.InvalidRequest
@@ -152,7 +152,7 @@ func (s *step) addPartitions(id string, p producer, client int16) protocol.Code 
 		return protocol.ConcurrentTransactions
 	case t.producerID != p.id:
 		return protocol.InvalidProducerIDMapping
-	case t.epoch != p.epoch:
+	case t.epoch != p.epoch, s.machine.isIncomplete(t): // a new record would hide the loss
 		return protocol.ProducerFenced
 	}
 	parts := s.machine.mergeWanted(t)
@@ -201,7 +201,7 @@ const endBytes = 64
 // verifyProducer reports whether a producer may continue its transaction. It keeps out late records
 // of earlier transactions.
 func (s *step) verifyProducer(id string, p producer) (*txn, protocol.Code) {
-	t := s.machine.txns[id]
+	t := s.machine.knownTxn(id)
 	switch {
 	case id == "":
 		return nil, protocol.InvalidRequest

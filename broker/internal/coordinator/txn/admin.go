@@ -34,7 +34,7 @@ func (m *Machine) DescribeTransaction(
 	out.StartTimestamp = t.startedAt
 	out.ProducerID, out.ProducerEpoch = t.producerID, t.epoch
 	for i, p := range t.partitions {
-		if t.state.isPreparing() && t.marks[i].done {
+		if t.state.isPreparing() && (len(t.marks) == 0 || t.marks[i].done) {
 			continue
 		}
 		if n := len(out.Topics); n == 0 || out.Topics[n-1].Topic != p.topic {

@@ -34,4 +34,5 @@
 //
 // Start reading at txn.go, which has the states and their changes, and go on with machine.go. The
 // requests of clients are in init.go, add_partitions.go and end.go, and the markers in markers.go.
+// losses.go has the rules for logs that have lost records.
 package txn

@@ -19,12 +19,14 @@ func (m *Machine) EndTxn(
 }
 
 func (s *step) endTxn(to coordinator.Token, r *kmsg.EndTxnRequest) {
-	t := s.machine.txns[r.TransactionalID]
+	t := s.machine.knownTxn(r.TransactionalID)
 	switch {
 	case r.TransactionalID == "":
 		s.failEndTxn(to, r, protocol.InvalidRequest)
 	case t == nil:
 		s.failEndTxn(to, r, protocol.InvalidProducerIDMapping)
+	case r.Commit && s.machine.isIncomplete(t): // timerAbort is about to abort it
+		s.failEndTxn(to, r, protocol.ProducerFenced)
 	case r.Version < 5:
 		s.endTxnV1(to, r, t)
 	default:

@@ -18,10 +18,12 @@ type Open struct {
 	AfterCommit bool
 	// MaxEarlier is an upper bound of the number of transactions in this epoch that had the partition before this one.
 	MaxEarlier int64
-	// Audit is set if the partition has lost nothing, so that only the producer's current state matters.
+	// Audit is set if the partition has lost nothing, but a coordinator may have.
 	Audit bool `json:",omitempty"`
 	// AfterLoss is set if the partition has lost records without a recovery of the whole cluster.
 	AfterLoss bool `json:",omitempty"`
+	// Kept is set if a recovery has kept a complete replica of the partition.
+	Kept bool `json:",omitempty"`
 }
 
 // maxSkewMs is how far the clocks of a partition's leader and a coordinator may differ. More makes more outcomes ambiguous.
@@ -52,6 +54,11 @@ type Inquiry struct {
 	Err  error // the verdicts are incomplete
 	// HasGap must be set before the first record if the log has continued from a replica that was behind.
 	HasGap bool
+	// IsKept must be set before the first record if the last recovery has kept a complete replica of the log.
+	IsKept bool
+	// GapBefore must be set before the first record. The log may lack the newest records of the producer ids below it,
+	// so that their last state does not show which transaction is open.
+	GapBefore int64
 
 	recoveredEpoch int32
 	reachesMs      int64 // the log has lost nothing before this time
@@ -92,17 +99,28 @@ func (q *Inquiry) Record(at coordinator.Position, r coordinator.Record) {
 			s.id, s.compacted = string(id), s.mayPrecede(&v)
 		}
 		s.whole = s.AfterLoss && !q.HasGap
-		if s.Audit {
+		if q.audits(s.Open) {
 			q.Last, s.byEpoch = at.Offset, Untracked
 			if (v.state == ongoing || v.state.isPreparing()) && v.epoch >= s.Epoch && v.hasPartition(partition{s.Topic, s.Partition}) {
 				s.byEpoch = Tracked
 			}
 		} else if s.byEpoch <= Tracked {
 			q.Last = at.Offset
+			if !old && v.state == prepareAbort {
+				continue // its marker is yet to come, so the transaction is as tracked as before
+			}
 			s.matchEpoch(&v)
 			s.collect(&v, old || s.whole)
 		}
 	}
+}
+
+// audits reports whether neither log has lost records of a producer, so that only its current state matters.
+func (q *Inquiry) audits(o Open) bool {
+	if o.Audit {
+		return o.ProducerID >= q.GapBefore
+	}
+	return o.Kept && q.IsKept
 }
 
 // Verdicts returns the results in the order of the transactions, once the whole log has been read.

@@ -8,7 +8,7 @@ import (
 
 // Kinds of timers. The machine has one timer of each kind.
 const (
-	timerAbort   uint8 = iota // aborts transactions that have timed out
+	timerAbort   uint8 = iota // aborts transactions that have timed out or lost records
 	timerExpire               // removes transactional ids that have expired
 	timerMarkers              // sends markers again
 	timerIDs                  // continues requests that wait for producer ids
@@ -20,6 +20,7 @@ const (
 type Machine struct {
 	cfg      *Config
 	metadata Metadata
+	losses   Losses
 	epoch    int32 // leader epoch of the partition, which is the epoch of the coordinator
 	txns     map[string]*txn
 
@@ -83,15 +84,19 @@ func (m *Machine) Elected(now int64) coordinator.Effects {
 	s := m.startStep(now)
 	for _, id := range m.sortedIDs(func(t *txn) bool { return t.state.isPreparing() }) {
 		t := m.txns[id]
-		t.startMarks(m, t.value.partitions)
+		t.startMarks(m, m.resumedPartitions(t))
 		s.retryMarkersAt(t, now)
 	}
+	abortAt := now + m.cfg.AbortCheckMs
 	for _, t := range m.txns {
 		if t.startedAt > now {
 			t.futureStart, t.aheadMs = t.startedAt, t.startedAt-now
 		}
+		if m.isIncomplete(t) {
+			abortAt = now
+		}
 	}
-	s.setTimer(timerAbort, now+m.cfg.AbortCheckMs)
+	s.setTimer(timerAbort, abortAt)
 	s.setTimer(timerExpire, now+m.cfg.ExpirationCheckMs)
 	return s.effects
 }
@@ -105,7 +110,7 @@ func (m *Machine) Expired(now int64, k coordinator.TimerKey) coordinator.Effects
 	s := m.startStep(now)
 	switch k.Kind {
 	case timerAbort:
-		s.abortTimedOut()
+		s.abortFailed()
 	case timerExpire:
 		s.removeExpired()
 	case timerMarkers:
@@ -131,7 +136,7 @@ func (m *Machine) Answered(now int64, key, answer any, err error) coordinator.Ef
 }
 
 // Replay applies one record. Only this method changes hard state.
-func (m *Machine) Replay(_ coordinator.Position, r coordinator.Record) error {
+func (m *Machine) Replay(at coordinator.Position, r coordinator.Record) error {
 	id, err := decodeKey(r.Key)
 	if err != nil {
 		return err
@@ -165,7 +170,7 @@ func (m *Machine) Replay(_ coordinator.Position, r coordinator.Record) error {
 		}
 	}
 	v.partitions = parts
-	t.value = v
+	t.value, t.writtenIn = v, at.LeaderEpoch
 	return nil
 }
 
@@ -193,18 +198,23 @@ func (m *Machine) shareName(topic []byte) string {
 	return s
 }
 
-// abortTimedOut aborts transactions that have exceeded their time-out.
-func (s *step) abortTimedOut() {
-	for _, id := range s.machine.sortedIDs(func(t *txn) bool { return t.timedOut(s.now) }) {
+// abortFailed aborts transactions that have exceeded their time-out, or may have lost records.
+func (s *step) abortFailed() {
+	m := s.machine
+	for _, id := range m.sortedIDs(func(t *txn) bool { return t.timedOut(s.now) || m.isIncomplete(t) }) {
 		if s.isFull() {
 			s.setTimer(timerAbort, s.now)
 			return
 		}
-		if t := s.machine.txns[id]; !s.abortTxn(t) {
+		t := m.txns[id]
+		if !s.abortTxn(t) {
 			break // there is no producer id: the next check tries again
 		}
+		if m.isIncomplete(t) {
+			m.losses.OnAbort(id)
+		}
 	}
-	s.setTimer(timerAbort, s.now+s.machine.cfg.AbortCheckMs)
+	s.setTimer(timerAbort, s.now+m.cfg.AbortCheckMs)
 }
 
 // removeExpired removes transactional ids that have not been used for

@@ -90,6 +90,7 @@ func (v *value) isExpired(now, after int64) bool {
 type txn struct {
 	id string
 	value
+	writtenIn int32 // the leader epoch of the value's record
 
 	// The fields below are soft state.
 

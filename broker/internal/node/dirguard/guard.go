@@ -16,6 +16,7 @@ import (
 	"weir/internal/sys/direntry"
 	"weir/internal/sys/steady"
 	"weir/internal/sys/syserr"
+	"weir/internal/sys/workdir"
 	"weir/internal/text/remedy"
 	"weir/wal/vfs"
 )
@@ -63,25 +64,13 @@ func New(paths []string, replaced func(error)) *Guard {
 // absolute returns the paths that the directories are opened by, a nested one before its parent.
 func absolute(paths []string) (all []string) {
 	for _, path := range paths {
-		if abs, err := filepath.Abs(path); err == nil { // any error: opening the path fails too
-			all = append(all, abs, resolve(path))
+		if abs, err := workdir.Abs(path); err == nil { // any error: opening the path fails too
+			all = append(all, abs)
 		}
 	}
 	slices.Sort(all)
 	slices.Reverse(all)
 	return slices.Compact(all)
-}
-
-// resolve is filepath.Abs, but a leading .. leaves the real working directory, as it does in system calls.
-func resolve(name string) string {
-	if strings.HasPrefix(name, "..") {
-		wd, _ := os.Getwd() // any error: opening the name fails too
-		if wd, err := filepath.EvalSymlinks(wd); err == nil {
-			return filepath.Join(wd, name)
-		}
-	}
-	name, _ = filepath.Abs(name)
-	return name
 }
 
 const separator = string(filepath.Separator)
@@ -130,7 +119,7 @@ func (d *dir) release() {
 
 // find returns the innermost directory that contains name, or nil.
 func (g *Guard) find(name string) *dir {
-	name = resolve(name)
+	name, _ = workdir.Abs(name) // any error: opening the name fails too
 	for _, d := range g.dirs {
 		if name == d.path || strings.HasPrefix(name, d.prefix) {
 			return d

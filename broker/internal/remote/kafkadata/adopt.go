@@ -216,8 +216,10 @@ func (d *Data) readImage() (err error) {
 					"running Kafka (branch.follow)", k.Directory.Path),
 					remedy.FollowMessage, remedy.DropKafkaData)
 			}
-			d.image, err = d.imageOfFolders()
-			return err
+			if d.image, err = d.imageOfFolders(); err != nil {
+				return err
+			}
+			return d.cfg.checkDroppedACLs(k.Directory.Path)
 		}
 	}
 	return fmt.Errorf("%s contains Apache Kafka partitions, but %s is missing: set metadata.log.dir to "+

@@ -11,6 +11,7 @@ import (
 	"weir/broker/internal/replication/remotelog/deletions"
 	"weir/broker/internal/replication/replica"
 	"weir/controller"
+	"weir/internal/text/quantity"
 	"weir/protocol"
 )
 
@@ -137,7 +138,7 @@ func (d *Data) checkCopied() error {
 	}
 	return fmt.Errorf("%s %s records that Weir has not copied yet (%s): run the broker with "+
 		"kafka.data.copy=true until weir topics shows 100%% for all topics. The copy needs at least %d MB of "+
-		"free space, and the broker's log says if it cannot proceed", plural(int64(len(names)), "partition"),
+		"free space, and the broker's log says if it cannot proceed", quantity.Of(int64(len(names)), "partition"),
 		verb, firstOf(names), (bytes+replica.CopyReserve)/1e6)
 }
 

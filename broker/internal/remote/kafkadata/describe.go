@@ -11,6 +11,7 @@ import (
 	"weir/broker/internal/remote/kafkadata/directory"
 	"weir/broker/internal/remote/kafkadata/segments"
 	"weir/controller"
+	"weir/internal/text/quantity"
 )
 
 // Describe says in one line what was found, and where new data goes. It returns "" if nothing was
@@ -36,16 +37,8 @@ func (d *Data) Describe() string {
 	}
 	return fmt.Sprintf("this broker has taken over the Apache Kafka data in %s: %s, %s, %s; Kafka's files "+
 		"stay unchanged, and new data goes to %s", strings.Join(from, ", "),
-		plural(int64(len(d.note.Topics)), "topic"), plural(int64(partitions), "partition"),
-		plural(offsets, "offset"), filepath.Join(d.cfg.MetadataDir))
-}
-
-// plural returns a number with a noun.
-func plural(n int64, noun string) string {
-	if n != 1 {
-		noun += "s"
-	}
-	return fmt.Sprint(n, " ", noun)
+		quantity.Of(int64(len(d.note.Topics)), "topic"), quantity.Of(int64(partitions), "partition"),
+		quantity.Of(offsets, "offset"), filepath.Join(d.cfg.MetadataDir))
 }
 
 // warnOfSettings lists the topics whose settings were in ZooKeeper.

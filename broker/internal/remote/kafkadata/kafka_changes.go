@@ -15,6 +15,7 @@ import (
 	"weir/broker/internal/remote/kafkadata/directory"
 	"weir/broker/internal/remote/kafkadata/segments"
 	"weir/broker/internal/replication/partition"
+	"weir/internal/text/quantity"
 	"weir/internal/text/remedy"
 	"weir/protocol"
 	"weir/protocol/record"
@@ -155,7 +156,7 @@ func (d *Data) describeOwn() string {
 	if err != nil {
 		return fmt.Sprintf("an unknown number of records (%v)", err)
 	}
-	return plural(records, "record") + " in " + plural(partitions, "partition")
+	return quantity.Of(records, "record") + " in " + quantity.Of(partitions, "partition")
 }
 
 // compareEnds warns once of records that a manifest of an earlier version hides, because it took
@@ -350,7 +351,7 @@ func (x *changes) countRecords(files *segments.Part, from int64) error {
 
 // describe says what is new.
 func (x *changes) describe() string {
-	text := plural(x.records, "new record") + " in " + plural(int64(x.partitions), "partition")
+	text := quantity.Of(x.records, "new record") + " in " + quantity.Of(int64(x.partitions), "partition")
 	if x.firstMs > 0 {
 		text += " since " + time.UnixMilli(x.firstMs).Format("2006-01-02 15:04:05 MST")
 	}

@@ -16,6 +16,7 @@ import (
 	"weir/broker/internal/replication/replica"
 	"weir/controller"
 	"weir/internal/sys/direntry"
+	"weir/internal/text/quantity"
 	"weir/protocol"
 	"weir/wal/vfs"
 )
@@ -224,7 +225,7 @@ func (x *Leftover) reasonToKeep(name directory.Partition, at place) string {
 	assigned := x.image.TopicByID(id.Topic).Partition(id.Partition)
 	switch {
 	case newer.records > 0:
-		return fmt.Sprintf("Weir has not copied %s starting at offset %d", plural(newer.records, "record"),
+		return fmt.Sprintf("Weir has not copied %s starting at offset %d", quantity.Of(newer.records, "record"),
 			p.noted.filesEnd())
 	case files.Start() < min(p.noted.Start, files.End()):
 		return fmt.Sprintf("Weir has not copied the records below offset %d", p.noted.Start)

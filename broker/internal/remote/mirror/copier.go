@@ -37,6 +37,8 @@ type copier struct {
 	failures int // consecutive rounds
 	logged   map[string]bool
 	quiet    map[string]int64 // the sum of the ends of a topic that is being detached
+	// targets has the ends in the source that each compacted topic has yet to reach, oldest first.
+	targets map[string][]target
 
 	// round collects the status during a round. Its Topics are replaced, and never changed, after the
 	// round has published them in lastRound, which is nil while this node is not active.
@@ -54,6 +56,7 @@ func (c *copier) init(cfg *Config, client *source.Client) {
 	c.logged = map[string]bool{}
 	c.refused = map[string][]kmsg.IncrementalAlterConfigsRequestResourceConfig{}
 	c.quiet = map[string]int64{}
+	c.targets = map[string][]target{}
 }
 
 const (
@@ -141,6 +144,7 @@ func (c *copier) copyOnce(ctx context.Context, img *controller.Image) error {
 	return errors.Join(
 		c.addPartitions(ctx, img, topics, states),
 		c.copySettings(ctx, img, topics, states),
+		c.storeProgress(ctx, states),
 		c.groups.copy(ctx, img, states),
 		c.detach(ctx, img, states),
 	)
@@ -224,7 +228,7 @@ func (c *copier) createTopics(
 		t := topics[name]
 		next = append(next, newFollowed(t, settings[name]))
 		if partitions += len(t.Partitions); partitions >= maxNewPartitions {
-			if err := c.submit(ctx, next); err != nil {
+			if err := c.submit(ctx, img, next); err != nil {
 				return err
 			}
 			next = nil
@@ -234,7 +238,7 @@ func (c *copier) createTopics(
 	if len(next) == 0 {
 		return nil
 	}
-	return c.submit(ctx, next)
+	return c.submit(ctx, img, next)
 }
 
 func newFollowed(t *source.Topic, settings map[string]string) controller.FollowedTopic {
@@ -271,7 +275,10 @@ func (c *copier) hasBrokers(img *controller.Image) bool {
 }
 
 // submit creates topics, and logs what the controller has left out.
-func (c *copier) submit(ctx context.Context, topics []controller.FollowedTopic) error {
+func (c *copier) submit(ctx context.Context, img *controller.Image, topics []controller.FollowedTopic) error {
+	if err := c.storeCreation(ctx, img, topics); err != nil {
+		return err
+	}
 	resp, err := c.cfg.Controller.Submit(ctx, controller.FollowRequest(topics))
 	if err != nil {
 		return err

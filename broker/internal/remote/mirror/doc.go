@@ -5,7 +5,7 @@
 // Records are replicated: the leader of a partition reads them from the leader at the source, and
 // its followers read from it as always (readers.go, reader.go). One broker of the cluster does the
 // rest (copier.go, settings.go, groups.go). The state of a topic is its setting
-// branch.state, so all brokers know it.
+// branch.state, so all brokers know it. tombstones.go explains when a compacted topic stops following.
 //
 // Start reading at Follower.
 //

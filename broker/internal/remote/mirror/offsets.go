@@ -18,6 +18,7 @@ const (
 	stuck           // the source has records, but returns none
 	diverged        // the source has other records than this cluster
 	undecided       // the source has removed the marker of a transaction that is open here
+	outdated        // the source may have removed tombstones that were not copied
 )
 
 // findOffsets finds out where to read on in partitions whose offset is in doubt.
@@ -73,6 +74,10 @@ func (x *readers) moveMirror(ctx context.Context, m *mirror, first, end int64) p
 	switch {
 	case m.doubt == diverged, m.doubt == undecided:
 		return x.stopMirror(m, at.End)
+	case m.doubt == outdated && at.Start < at.End:
+		return m.gapCode()
+	case m.doubt == outdated: // the topic was deleted here, or retention has emptied the log
+		return protocol.None
 	case end < at.End:
 		if m.endsEarlyMs == 0 {
 			m.endsEarlyMs = now
@@ -83,12 +88,15 @@ func (x *readers) moveMirror(ctx context.Context, m *mirror, first, end int64) p
 		return x.stopMirror(m, at.End)
 	case first > at.End:
 		if at.End > at.Start {
+			if x.stopsAtGap(m) {
+				return m.gapCode()
+			}
 			x.cfg.Log.Warn("the source cluster deleted records before they were copied",
 				"topic", m.name.Topic, "partition", m.name.Partition, "from", at.End, "to", first)
 		}
 		return x.cfg.Replicas.SkipMirrored(m.id, at.End, first)
 	case m.doubt == stuck && at.Compacted:
-		return x.skipEmptyEnd(ctx, m, at.End)
+		return x.skipEmptyEnd(ctx, m, at.Start, at.End)
 	case m.doubt == stuck:
 		m.progress = now
 		return protocol.None
@@ -114,7 +122,7 @@ func (x *readers) stopMirror(m *mirror, end int64) protocol.Code {
 
 // skipEmptyEnd skips the last offsets of a partition if compaction has removed their records. It
 // asks for this partition alone, because a response may have no room for all.
-func (x *readers) skipEmptyEnd(ctx context.Context, m *mirror, end int64) protocol.Code {
+func (x *readers) skipEmptyEnd(ctx context.Context, m *mirror, start, end int64) protocol.Code {
 	leader, err := x.source.Leader(m.name)
 	if err != nil {
 		return codeOf(err)
@@ -147,6 +155,8 @@ func (x *readers) skipEmptyEnd(ctx context.Context, m *mirror, end int64) protoc
 		return code
 	case f.IsThrottled():
 		to = end
+	case to > end && start < end && x.stopsAtGap(m):
+		return m.gapCode()
 	}
 	m.progress = steady.Ms(x.cfg.Now())
 	return x.cfg.Replicas.SkipMirrored(m.id, end, to)

@@ -11,6 +11,7 @@ import (
 
 	"weir/broker/internal/remote/source"
 	"weir/broker/internal/replication/partition"
+	"weir/controller"
 	"weir/internal/sys/steady"
 	"weir/protocol"
 	"weir/protocol/record"
@@ -31,6 +32,7 @@ type reader struct {
 	mirrors []*mirror // those of wanted, by topic
 	byName  map[source.TopicPartition]*mirror
 	request source.FetchRequest
+	sentMs  int64     // the time of request
 	lost    []*mirror // to be placed again
 }
 
@@ -130,7 +132,7 @@ func (r *reader) takeChanges() {
 func (r *reader) buildRequest() {
 	now := steady.Ms(r.x.cfg.Now())
 	maxBytes := int32(r.x.cfg.Settings.Int("replica.fetch.max.bytes"))
-	r.request.Wants = r.request.Wants[:0]
+	r.request.Wants, r.sentMs = r.request.Wants[:0], r.x.cfg.Now().UnixMilli()
 	for _, m := range r.mirrors {
 		if !m.isKnown {
 			at, code := r.x.cfg.Replicas.MirrorPosition(m.id)
@@ -141,7 +143,7 @@ func (r *reader) buildRequest() {
 			if at.End != m.end || m.progress == 0 {
 				m.progress = now
 			}
-			m.end = at.End
+			m.end, m.isEmpty = at.End, at.Start == at.End
 			m.lastEpoch = at.LastEpoch
 			m.isKnown = true
 		}
@@ -225,6 +227,12 @@ func (r *reader) handle(p *source.Fetched) {
 	m.sourceEnd.Store(p.HighWatermark)
 	records := skipBefore(p.Records, m.end)
 	if len(records) == 0 {
+		return
+	}
+	if m.isEmpty {
+		m.wasEmpty = controller.CaughtUp{AtMs: r.sentMs, RetentionMs: r.x.compactionOf(m).retentionMs}
+	} else if hasGap(records, m.end) && r.x.stopsAtGap(m) {
+		r.lose(m, m.gapCode())
 		return
 	}
 	code := r.x.cfg.Replicas.AppendMirrored(m.id, &partition.Mirrored{

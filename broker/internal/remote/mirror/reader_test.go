@@ -4,6 +4,7 @@ import (
 	"io"
 	"log/slog"
 	"os"
+	"slices"
 	"testing"
 	"time"
 
@@ -38,6 +39,30 @@ func TestFetchTimeoutIsReportedAtOnce(t *testing.T) {
 		r.finishRequest(nil)
 		if got := protocol.Code(m.problem.Load()); got != protocol.None {
 			t.Errorf("after %v and a success: got %v", err, got)
+		}
+	}
+}
+
+func TestHasGap(t *testing.T) {
+	batch := func(base int64, records int) record.Batch {
+		b := record.Builder{BaseOffset: base}
+		for range records {
+			b.Add(0, []byte("key"), nil)
+		}
+		return b.Bytes()
+	}
+	for name, c := range map[string]struct {
+		records []byte
+		want    bool
+	}{
+		"none":               {slices.Concat(batch(5, 2), batch(7, 1)), false},
+		"before the first":   {batch(6, 1), true},
+		"between batches":    {slices.Concat(batch(5, 1), batch(7, 1)), true},
+		"an emptied batch":   {slices.Concat(batch(5, 1), batch(6, 0)), true},
+		"a truncated second": {slices.Concat(batch(5, 1), batch(7, 1)[:20]), false},
+	} {
+		if got := hasGap(c.records, 5); got != c.want {
+			t.Errorf("%s: got %t, want %t", name, got, c.want)
 		}
 	}
 }

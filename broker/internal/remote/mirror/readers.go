@@ -53,6 +53,10 @@ type mirror struct {
 	retryMs      int64 // steady time of the next attempt
 	failures     int
 
+	isEmpty    bool                // the log here has no records, if isKnown
+	wasEmpty   controller.CaughtUp // when this leader last fetched into an empty log
+	compaction compaction          // of the source, when the partition was placed
+
 	sourceEnd atomic.Int64 // -1 if it is not known
 	problem   atomic.Int32 // the protocol.Code that keeps the partition from being read
 }
@@ -139,7 +143,11 @@ func (x *readers) placeMirrors(ctx context.Context) time.Duration {
 	for _, m := range due {
 		names[m.name.Topic] = true
 	}
-	err := x.source.RefreshTopics(ctx, slices.Sorted(maps.Keys(names)))
+	topics := slices.Sorted(maps.Keys(names))
+	err := x.source.RefreshTopics(ctx, topics)
+	if err == nil {
+		err = x.readCompaction(ctx, topics, due)
+	}
 	if ctx.Err() != nil {
 		return 0
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/net/peer"
+	"weir/internal/sys/steady"
 	"weir/protocol"
 	"weir/protocol/response"
 )
@@ -220,11 +221,6 @@ func (c *Client) retry(ctx context.Context, attempt func() (done bool, err error
 		case err != nil && !canPass(err), time.Now().Add(pause).After(until):
 			return err
 		}
-		t := time.NewTimer(pause)
-		select {
-		case <-t.C:
-		case <-ctx.Done():
-			t.Stop()
-		}
+		_ = steady.Sleep(ctx, pause) // the next attempt sees that ctx is done
 	}
 }

@@ -121,6 +121,18 @@ func (h *history) olderEnd(offset, local int64) int64 {
 	return -1
 }
 
+// firstKept returns offset, or the next one that has not been deleted, in the older part or in the log.
+func (h *history) firstKept(offset int64) int64 {
+	local := h.log.Start()
+	if offset >= local {
+		return offset
+	}
+	if offset = max(offset, h.logStart(local)); h.olderEnd(offset, local) >= 0 {
+		return offset
+	}
+	return local
+}
+
 // deleteOlder removes the records below offset from the older part.
 func (h *history) deleteOlder(offset int64) error {
 	if h.older == nil {

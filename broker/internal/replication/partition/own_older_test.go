@@ -184,7 +184,7 @@ func fetchOnce(t *testing.T, leader *Partition, log *memlog.Log, o *ownTier, fol
 		}
 		var code protocol.Code
 		code, err = follower.AppendAsFollower(&Fetched{Records: recs, Offset: offset, LeaderEpoch: 7,
-			HighWatermark: plan.HighWatermark, LogStart: plan.LogStart}, set, &e)
+			HighWatermark: plan.HighWatermark, LastStable: plan.LastStable, LogStart: plan.LogStart}, set, &e)
 		if code != protocol.None {
 			t.Fatalf("the follower refuses the records: %v", code)
 		}

@@ -72,10 +72,12 @@ func (p *Partition) Load(hw int64) error {
 // HighWatermark returns the offset up to which all in-sync replicas have the log.
 func (p *Partition) HighWatermark() int64 { return p.highWatermark }
 
-// LastStable returns the last stable offset, which limits reads with read_committed.
+// LastStable returns the last stable offset, which limits reads with read_committed. It is not below
+// the log start offset. It is below the local log while a transaction that began in the remote log is
+// unstable, as after a start on Kafka's segments.
 func (p *Partition) LastStable() int64 {
 	if u := p.producers.firstUnstable(); u >= 0 && u < p.highWatermark {
-		return max(u, p.log.Start())
+		return p.firstKept(u)
 	}
 	return p.highWatermark
 }

@@ -121,6 +121,7 @@ func (h *hardState) AdoptProducers(state []byte) error {
 		return err
 	}
 	h.producers = past.producers
+	h.producers.ended = nil // their markers precede the log, so they must not limit the last stable offset
 	h.hasChanged = true
 	return nil
 }

@@ -4,6 +4,8 @@ import (
 	"encoding/binary"
 	"fmt"
 
+	"github.com/twmb/franz-go/pkg/kbin"
+
 	"weir/protocol"
 )
 
@@ -86,35 +88,11 @@ func encodeState(dst []byte, c *epochCache, t *producers) []byte {
 	return dst
 }
 
-// reader reads big-endian integers. If the input is too short, it sets short and returns 0 from
-// then on.
-type reader struct {
-	rest       []byte
-	isTooShort bool
-}
-
-func (r *reader) readBytes(n int) []byte {
-	if len(r.rest) < n {
-		r.rest = nil
-		r.isTooShort = true
-		return make([]byte, n)
-	}
-	x := r.rest[:n]
-	r.rest = r.rest[n:]
-	return x
-}
-
-func (r *reader) i8() int8   { return int8(r.readBytes(1)[0]) }
-func (r *reader) i16() int16 { return int16(binary.BigEndian.Uint16(r.readBytes(2))) }
-func (r *reader) i32() int32 { return int32(binary.BigEndian.Uint32(r.readBytes(4))) }
-func (r *reader) i64() int64 { return int64(binary.BigEndian.Uint64(r.readBytes(8))) }
-
-// count reads the length of an array whose elements have at least size bytes.
-func (r *reader) count(size int) int {
-	n := int(r.i32())
-	if n < 0 || n > len(r.rest)/size {
-		r.rest = nil
-		r.isTooShort = true
+// readCount reads the length of an array whose elements have at least size bytes.
+func readCount(r *kbin.Reader, size int) int {
+	n := int(r.Int32())
+	if n < 0 || n > len(r.Src)/size {
+		r.Span(-1) // fails the reader
 		return 0
 	}
 	return n
@@ -125,36 +103,36 @@ func (r *reader) count(size int) int {
 func decodeState(state []byte, cache *epochCache, t *producers) error {
 	cache.entries = cache.entries[:0]
 	t.clear()
-	r := &reader{rest: state}
-	if v := r.i16(); v != snapshotVersion || r.isTooShort {
+	r := &kbin.Reader{Src: state}
+	if v := r.Int16(); v != snapshotVersion || !r.Ok() {
 		return fmt.Errorf("%w: partition snapshot of version %d", protocol.ErrMalformed, v)
 	}
 	ok := true
-	for range r.count(epochBytes) {
-		start := EpochStart{Epoch: r.i32(), Start: r.i64()}
+	for range readCount(r, epochBytes) {
+		start := EpochStart{Epoch: r.Int32(), Start: r.Int64()}
 		if n := len(cache.entries); n > 0 &&
 			(cache.entries[n-1].Epoch >= start.Epoch || cache.entries[n-1].Start >= start.Start) {
 			ok = false
 		}
 		cache.entries = append(cache.entries, start)
 	}
-	for range r.count(producerBytes) {
+	for range readCount(r, producerBytes) {
 		p := &producer{
-			id:               r.i64(),
-			epoch:            r.i16(),
-			coordinatorEpoch: r.i32(),
-			timestampMs:      r.i64(),
-			txnFirst:         r.i64(),
+			id:               r.Int64(),
+			epoch:            r.Int16(),
+			coordinatorEpoch: r.Int32(),
+			timestampMs:      r.Int64(),
+			txnFirst:         r.Int64(),
 		}
 		p.onlyMarkers = p.txnFirst == onlyMarkersOffset
-		n := r.i8()
+		n := r.Int8()
 		ok = ok && p.id >= 0 && n >= 0 && n <= retainedBatches
 		for range min(max(n, 0), retainedBatches) {
 			p.addBatch(seqBatch{
-				lastSeq:     r.i32(),
-				delta:       r.i32(),
-				lastOffset:  r.i64(),
-				timestampMs: r.i64(),
+				lastSeq:     r.Int32(),
+				delta:       r.Int32(),
+				lastOffset:  r.Int64(),
+				timestampMs: r.Int64(),
 			})
 		}
 		p.txnFirst, p.isUnproven = max(p.txnFirst, -1), p.txnFirst != allBatchesOffset
@@ -167,17 +145,17 @@ func decodeState(state []byte, cache *epochCache, t *producers) error {
 			t.noteWrite(p)
 		}
 	}
-	t.lastAborted = r.i64()
-	for range r.count(endedBytes) {
-		t.ended.addTxn(endedTxn{first: r.i64(), marker: r.i64()})
+	t.lastAborted = r.Int64()
+	for range readCount(r, endedBytes) {
+		t.ended.addTxn(endedTxn{first: r.Int64(), marker: r.Int64()})
 	}
-	if len(r.rest) > 0 {
-		for range r.count(holeBytes) {
-			t.holes = append(t.holes, hole{Range{r.i64(), r.i64()}, r.i64()})
+	if len(r.Src) > 0 {
+		for range readCount(r, holeBytes) {
+			t.holes = append(t.holes, hole{Range{r.Int64(), r.Int64()}, r.Int64()})
 		}
 		ok = ok && len(t.holes) > 0
 	}
-	if !ok || r.isTooShort || len(r.rest) != 0 {
+	if !ok || !r.Ok() || len(r.Src) != 0 {
 		cache.entries = cache.entries[:0]
 		t.clear()
 		return fmt.Errorf("%w: partition snapshot of %d bytes", protocol.ErrMalformed, len(state))

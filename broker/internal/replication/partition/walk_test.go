@@ -349,7 +349,7 @@ func (w *walk) check() {
 	for _, id := range w.ids() {
 		n := w.nodes[id]
 		p := n.p
-		if hw := p.HighWatermark(); hw > n.log.End() || hw < n.log.Start() || p.LastStable() > hw {
+		if hw := p.HighWatermark(); hw > n.log.End() || hw < n.log.Start() || p.LastStable() > hw || p.LastStable() < p.LogStart() {
 			w.t.Fatalf("hw %d lso %d of %v", hw, p.LastStable(), p)
 		}
 		for i, e := range p.epochs.entries {

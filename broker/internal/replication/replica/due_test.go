@@ -2,11 +2,11 @@ package replica
 
 import (
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"weir/broker/internal/replication/partition"
 	"weir/controller"
+	"weir/internal/testkit/synctest"
 )
 
 // The timers visit a partition while it has work for them, and not afterwards.

@@ -20,7 +20,7 @@ const repairWait = 15 * time.Second
 
 // standing returns the place of this broker's replica in the metadata of a partition, which may be nil.
 func (m *Manager) standing(meta *controller.Partition) partition.Standing {
-	s := partition.Standing{Leader: -1, HasServed: m.hasServed.Load(), CanRepair: m.repairsFromReplicas()}
+	s := partition.Standing{Leader: -1, HasServed: m.hasServed.Load(), CanRepair: m.cfg.AskReplica != nil}
 	if meta != nil {
 		s.Leader, s.Replicas, s.ISR, s.ELR = meta.Leader, meta.Replicas, meta.ISR, meta.ELR
 	}
@@ -71,11 +71,6 @@ func (r *replica) awaitRepair() {
 		r.integrity.Rebuilt(r.newestStanding(), r.damage())
 		r.awaitsRepairUntilMs = r.m.steadyMs() + repairWait.Milliseconds()
 	}
-}
-
-// repairsFromReplicas reports whether the other brokers can be asked for damaged batches.
-func (m *Manager) repairsFromReplicas() bool {
-	return m.cfg.AskReplica != nil && m.image.Load().AllSupport(controller.HealingVersion)
 }
 
 // damage returns the offsets that are known to be unreadable. The caller holds r.mu.

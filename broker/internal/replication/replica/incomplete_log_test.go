@@ -204,10 +204,6 @@ func TestLeaderContinuesAfterDamage(t *testing.T) {
 // The log is loaded intact. A truncation then removes its snapshot, and rebuilds the state across damage.
 func TestProducersWaitAfterTruncationAcrossDamage(t *testing.T) {
 	b := newStoppedReplica(t)
-	for id := int32(1); id <= 3; id++ {
-		b.change(&controller.RegisterBrokerRecord{BrokerID: id, BrokerEpoch: -1, Incarnation: protocol.UUID{byte(id), 1},
-			Features: controller.SupportedFeatures})
-	}
 	b.cfg.AskReplica = func(context.Context, int32, *partition.RepairRequest) (*partition.RepairOffer, error) {
 		return nil, errors.New("unreachable")
 	}

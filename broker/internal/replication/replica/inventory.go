@@ -28,6 +28,13 @@ type FoundLog struct {
 	End, Damaged int64
 	// The newest timestamps of the first batch and of the log; not positive if unknown.
 	OldestMs, NewestMs int64
+	Skips              []EpochSkip `json:",omitempty"` // oldest first
+}
+
+// EpochSkip is where a log continues after a recovery.
+type EpochSkip struct {
+	From, To int32 // leader epochs; From is -1 at the log's start
+	Offset   int64 // of the first remaining batch with the epoch To
 }
 
 // Inventory loads and returns all logs, and describes the logs and directories that it cannot read.
@@ -94,7 +101,31 @@ func (l *FoundLog) measure(store Store, buf *[]byte) error {
 		epoch = last.LeaderEpoch()
 	}
 	l.LastEpoch, l.End = epoch, end
+	l.findSkips(log, buf)
 	return nil
+}
+
+// findSkips searches the batches. It stops at one that it cannot read, because a damaged log is still usable.
+func (l *FoundLog) findSkips(log Log, buf *[]byte) {
+	for start, skips := log.Start(), int32(0); skips < controller.SkipsBefore(l.LastEpoch); {
+		skip := EpochSkip{From: -1, To: -1}
+		for end := l.End; start < end; {
+			middle := start + (end-start)/2
+			b, _ := batchAt(log, middle, buf)
+			switch {
+			case b == nil:
+				return
+			case controller.SkipsBefore(b.LeaderEpoch()) > skips:
+				end, skip.To, skip.Offset = middle, b.LeaderEpoch(), b.BaseOffset()
+			default:
+				start, skip.From = middle+1, b.LeaderEpoch()
+			}
+		}
+		if skip.To < 0 {
+			return
+		}
+		l.Skips, skips = append(l.Skips, skip), controller.SkipsBefore(skip.To)
+	}
 }
 
 // batchAt returns the header of the batch with an offset, or nil if the log has none.

@@ -11,7 +11,6 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"weir/broker/internal/replication/partition"
@@ -19,6 +18,7 @@ import (
 	"weir/broker/internal/replication/remotelog/remotelogtest"
 	"weir/controller"
 	"weir/internal/report/nodehealth"
+	"weir/internal/testkit/synctest"
 	"weir/protocol"
 	"weir/protocol/record"
 	"weir/wal"

@@ -72,8 +72,10 @@ func (m *Manager) changeMirrored(
 // holds r.mu.
 func (r *replica) endMirroredTxns(e *partition.Effects) {
 	e.EndMirrored = false
-	// A recovery raises the leader epoch as far as following does. Its settler ends the transactions that need it.
-	if r.m.image.Load().Recovered(controller.PartitionID(r.id)).Unsettled {
+	// A recovery raises the leader epoch as far as following does. If any topic has ever followed a source, the recovery
+	// leaves it to the settler to end the transactions that need it.
+	img := r.m.image.Load()
+	if p := img.Recovered(controller.PartitionID(r.id)); img.Feature(controller.FollowVersion) == 0 || p.Unsettled || p.Audit != 0 {
 		return
 	}
 	if err := r.p.EndMirroredTxns(r.m.nowMs(), e); err != nil {

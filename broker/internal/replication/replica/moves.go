@@ -7,6 +7,7 @@ import (
 
 	"weir/broker/internal/replication/partition"
 	"weir/controller"
+	"weir/internal/sys/workdir"
 	"weir/protocol"
 )
 
@@ -180,7 +181,7 @@ func (m *Manager) MoveLog(id partition.ID, path string) protocol.Code {
 
 // hasPath reports whether path is the path of d.
 func (d *dir) hasPath(path string) bool {
-	abs, err := filepath.Abs(d.Path)
+	abs, err := workdir.Abs(d.Path)
 	return filepath.Clean(path) == d.Path || err == nil && filepath.Clean(path) == abs
 }
 

@@ -9,7 +9,6 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"weir/broker/internal/replication/partition"
@@ -18,6 +17,7 @@ import (
 	"weir/broker/metrics"
 	"weir/controller"
 	"weir/internal/sys/budget"
+	"weir/internal/testkit/synctest"
 	"weir/protocol"
 	"weir/protocol/record"
 	"weir/wal"

@@ -83,7 +83,9 @@ func (m *Manager) read(id partition.ID, q *partition.ReadRequest, res *partition
 		return t
 	}
 	if plan.Older {
-		res.OlderTo = plan.Limit
+		if plan.From < plan.Limit { // otherwise a gap reaches up to the last stable offset, and the reader waits
+			res.OlderTo = plan.Limit
+		}
 		return t
 	}
 	skipped, err := r.readShared(others, log, &plan, q, res)
@@ -264,7 +266,7 @@ func (m *Manager) Available(
 		limit, ok = r.p.Readable(offset, i, epoch, onlyLeader)
 		if local := log.Start(); offset < local && r.older != nil {
 			// The size of older records is not known, but each has at least a byte.
-			elsewhere = max(0, r.older.End()-offset)
+			elsewhere = max(0, min(r.older.End(), limit)-offset)
 			offset = local
 		}
 	})

@@ -85,12 +85,12 @@ func (m *Manager) sourcesOf(r *replica) []*repairSource {
 	return sources
 }
 
-var errNoRepairs = errors.New("some brokers run a version that does not support repairs")
+var errNoRepairs = errors.New("this broker cannot ask other replicas")
 
 func (m *Manager) brokerSource(id int32) *repairSource {
 	x := &m.repairs
 	offer := func(ctx context.Context, q *partition.RepairRequest) (*partition.RepairOffer, error) {
-		if !m.repairsFromReplicas() {
+		if m.cfg.AskReplica == nil {
 			return nil, errNoRepairs
 		}
 		o, err := m.cfg.AskReplica(ctx, id, q)

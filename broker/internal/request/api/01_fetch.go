@@ -222,7 +222,7 @@ func (o *fetchOp) plan(call *Call, q *kmsg.FetchRequest) {
 	allowed := false
 	if o.follower {
 		o.isolation = partition.ReadToEnd
-		allowed = o.s.may(call.Session, acl.ClusterAction, acl.Cluster, ClusterName)
+		allowed = o.s.may(call.Session, acl.ClusterAction, acl.Cluster, acl.ClusterName)
 	}
 	o.near = o.s.nearbyBrokers(o, q.Rack)
 	o.limitConverted()

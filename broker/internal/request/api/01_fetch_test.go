@@ -50,7 +50,7 @@ func TestOnlyBrokersFetchAsFollowers(t *testing.T) {
 			defer r.(*fetchOp).Release()
 			return r.(*fetchOp).parts[0].code
 		}
-		w.auth.deny(acl.ClusterAction, acl.Cluster, ClusterName)
+		w.auth.deny(acl.ClusterAction, acl.Cluster, acl.ClusterName)
 		code(t, int16(ask()), protocol.TopicAuthorizationFailed, "a client")
 		if len(replicas.by) > 0 {
 			t.Errorf("the partition was read by %v", replicas.by)

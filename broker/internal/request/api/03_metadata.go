@@ -21,6 +21,7 @@ import (
 // Differs from Kafka:
 //   - If the request creates a topic, the response already describes it. Kafka returns
 //     UNKNOWN_TOPIC_OR_PARTITION, and the client has to repeat the request.
+//   - Once the broker was reset, a client that has already closed its connection creates no topic.
 //   - In a cluster, the response waits up to 50 ms for a topic that this broker does not know yet,
 //     because it may have just been created.
 //   - Topics are in the order of the request, or sorted by name if the request is for all topics.
@@ -111,8 +112,8 @@ func newMetadataWork(s *Server, c *Call, q *kmsg.MetadataRequest) *metadataWork 
 	w.resp.AuthorizedOperations = unknownOperations
 	if q.Version >= 8 && q.Version <= 10 && q.IncludeClusterAuthorizedOperations {
 		w.resp.AuthorizedOperations = 0
-		if s.allows(c.Session, acl.Describe, acl.Cluster, ClusterName) {
-			w.resp.AuthorizedOperations = s.authorizedOperations(c.Session, acl.Cluster, ClusterName)
+		if s.allows(c.Session, acl.Describe, acl.Cluster, acl.ClusterName) {
+			w.resp.AuthorizedOperations = s.authorizedOperations(c.Session, acl.Cluster, acl.ClusterName)
 		}
 	}
 	if q.Topics == nil || q.Version == 0 && len(q.Topics) == 0 {
@@ -183,7 +184,7 @@ func (w *metadataWork) addByName(q *kmsg.MetadataRequest) {
 // findMissing stores the topics to create in w.create. It moves topics that the client may not
 // create from w.names to w.denied.
 func (w *metadataWork) findMissing() {
-	inCluster := w.s.allows(w.who, acl.Create, acl.Cluster, ClusterName)
+	inCluster := w.s.allows(w.who, acl.Create, acl.Cluster, acl.ClusterName)
 	kept := w.names[:0]
 	for _, name := range w.names {
 		if w.img.Topic(name) == nil {
@@ -191,7 +192,7 @@ func (w *metadataWork) findMissing() {
 				w.deny(&name, [16]byte{}, isInternal(name))
 				continue
 			}
-			if topicNameProblem(name) == "" && (isInternal(name) || !w.s.follows()) {
+			if topicNameProblem(name) == "" && (isInternal(name) || !w.s.follows()) && !w.s.mayPredateReset(w.who) {
 				w.create = append(w.create, name)
 			}
 		}

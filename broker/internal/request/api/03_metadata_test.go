@@ -7,12 +7,13 @@ import (
 	"slices"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/broker/internal/request/stale"
 	"weir/controller"
+	"weir/internal/testkit/synctest"
 	"weir/protocol"
 	"weir/security/acl"
 )
@@ -283,7 +284,7 @@ func TestMetadataCreates(t *testing.T) {
 		w := newWorld(t)
 		w.creates(map[string]protocol.Code{"refused": protocol.PolicyViolation})
 		w.topic("old", []int32{1})
-		w.auth.deny(acl.Create, acl.Cluster, ClusterName)
+		w.auth.deny(acl.Create, acl.Cluster, acl.ClusterName)
 		w.auth.deny(acl.Create, acl.Topic, "denied")
 		q := metadataOf("new", "old", "bad name", "refused", "denied")
 		q.AllowAutoTopicCreation = true
@@ -325,6 +326,22 @@ func TestMetadataCreates(t *testing.T) {
 		r = call[*kmsg.MetadataResponse](w, v, q)
 		code(t, r.Topics[0].ErrorCode, protocol.UnknownTopicOrPartition, "auto.create.topics.enable=false")
 	})
+}
+
+func TestClosedClientCreatesNoTopicAfterReset(t *testing.T) {
+	for _, wasReset := range []bool{false, true} {
+		w := newWorld(t)
+		if w.s.Stale = new(stale.Tracker); wasReset {
+			w.s.Stale.Begin()
+			w.s.Stale.End(nil)
+		}
+		q := metadataOf("late")
+		q.Version, q.AllowAutoTopicCreation = q.MaxVersion(), true
+		work := newMetadataWork(w.s, &Call{Session: &Session{Principal: "User:a", Peer: closedPeer{}}}, q)
+		if (len(work.create) == 0) != wasReset {
+			t.Errorf("after a reset: %t; the request creates %q", wasReset, work.create)
+		}
+	}
 }
 
 // If many clients request a new topic at once, the controller gets one request.

@@ -4,11 +4,11 @@ import (
 	"fmt"
 	"slices"
 	"testing"
-	"testing/synctest"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/controller"
+	"weir/internal/testkit/synctest"
 	"weir/protocol"
 	"weir/security/acl"
 )
@@ -73,7 +73,7 @@ func TestFindCoordinator(t *testing.T) {
 // Only brokers may look for the coordinators of share groups, whatever the keys are.
 func TestFindShareCoordinatorNeedsClusterAction(t *testing.T) {
 	w, _ := groupWorld(t)
-	w.auth.deny(acl.ClusterAction, acl.Cluster, ClusterName)
+	w.auth.deny(acl.ClusterAction, acl.Cluster, acl.ClusterName)
 	got := found(call[*kmsg.FindCoordinatorResponse](w, 6, findOf(shareCoordinator, "x", "")))
 	if want := "CLUSTER_AUTHORIZATION_FAILED -1 :-1"; !slices.Equal(got, []string{want, want}) {
 		t.Errorf("got %q, want %q for each key", got, want)

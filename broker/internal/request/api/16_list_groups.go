@@ -33,7 +33,7 @@ func listGroups(server *Server, c *Call, q *kmsg.ListGroupsRequest) (Response, e
 	}
 	return call.respond(func(outcomes []operationResult) Response {
 		resp := q.ResponseKind().(*kmsg.ListGroupsResponse)
-		all := server.allows(c.Session, acl.Describe, acl.Cluster, ClusterName)
+		all := server.allows(c.Session, acl.Describe, acl.Cluster, acl.ClusterName)
 		for i := range outcomes {
 			switch result := &outcomes[i]; result.code {
 			case protocol.None:

@@ -26,7 +26,7 @@ func createTopics(s *Server, call *Call, q *kmsg.CreateTopicsRequest) (Response,
 	req.TimeoutMillis = q.TimeoutMillis
 	req.ValidateOnly = q.ValidateOnly
 
-	inCluster := s.allows(call.Session, acl.Create, acl.Cluster, ClusterName)
+	inCluster := s.allows(call.Session, acl.Create, acl.Cluster, acl.ClusterName)
 	shown := make(map[string]bool, len(q.Topics)) // topics whose settings the client may see
 	seen := make(map[string]int, len(q.Topics))
 	for i := range q.Topics {

@@ -3,11 +3,11 @@ package api
 import (
 	"context"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/testkit/synctest"
 	"weir/protocol"
 	"weir/security/acl"
 )
@@ -27,7 +27,7 @@ func TestCreateTopics(t *testing.T) {
 	versions(t, 19, func(t *testing.T, v int16) {
 		w := newWorld(t)
 		w.creates(map[string]protocol.Code{"exists": protocol.TopicAlreadyExists})
-		w.auth.deny(acl.Create, acl.Cluster, ClusterName)
+		w.auth.deny(acl.Create, acl.Cluster, acl.ClusterName)
 		w.auth.deny(acl.Create, acl.Topic, "denied")
 		w.auth.deny(acl.DescribeConfigs, acl.Topic, "hidden")
 		r := call[*kmsg.CreateTopicsResponse](w, v, createOf(5000, "z", "dup", "a", "denied", "dup", "hidden", "exists", "__cluster_metadata", "dup"))

@@ -41,7 +41,7 @@ func deleteTopics(s *Server, c *Call, q *kmsg.DeleteTopicsRequest) (Response, er
 			return topic.TopicID != [16]byte{} && img.TopicByID(topic.TopicID) == nil
 		})
 	})
-	d := &deletion{s: s, who: c.Session, img: s.Image(), inCluster: s.allows(c.Session, acl.Delete, acl.Cluster, ClusterName)}
+	d := &deletion{s: s, who: c.Session, img: s.Image(), inCluster: s.allows(c.Session, acl.Delete, acl.Cluster, acl.ClusterName)}
 	d.answers = make([]*kmsg.DeleteTopicsResponseTopic, 0, len(q.Topics))
 	d.req.Topics = make([]kmsg.DeleteTopicsRequestTopic, 0, len(q.Topics))
 	for i := range q.Topics {

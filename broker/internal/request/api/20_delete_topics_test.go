@@ -56,7 +56,7 @@ func TestDeleteTopics(t *testing.T) {
 	versions(t, 20, func(t *testing.T, v int16) {
 		w := newWorld(t)
 		w.deletes()
-		w.auth.deny(acl.Delete, acl.Cluster, ClusterName)
+		w.auth.deny(acl.Delete, acl.Cluster, acl.ClusterName)
 		w.auth.deny(acl.Delete, acl.Topic, "kept")
 		for _, name := range []string{"a", "b", "kept", "dup"} {
 			w.topic(name, []int32{1})
@@ -102,7 +102,7 @@ func TestDeleteTopicsByID(t *testing.T) {
 	w := newWorld(t)
 	w.deletes()
 	a, kept, secret := w.topic("a", []int32{1}), w.topic("kept", []int32{1}), w.topic("secret", []int32{1})
-	w.auth.deny(acl.Delete, acl.Cluster, ClusterName)
+	w.auth.deny(acl.Delete, acl.Cluster, acl.ClusterName)
 	w.auth.deny(acl.Delete, acl.Topic, "kept")
 	w.auth.deny(acl.Delete, acl.Topic, "secret")
 	w.auth.deny(acl.Describe, acl.Topic, "secret")

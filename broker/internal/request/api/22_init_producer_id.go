@@ -63,9 +63,9 @@ func (s *Server) initProblem(c *Call, q *kmsg.InitProducerIDRequest) protocol.Co
 	switch {
 	case q.TransactionalID != nil && !s.mayTxn(c.Session, acl.Write, *q.TransactionalID):
 		return protocol.TransactionalIDAuthorizationFailed
-	case q.TransactionalID == nil && !s.allows(c.Session, acl.IdempotentWrite, acl.Cluster, ClusterName) &&
+	case q.TransactionalID == nil && !s.allows(c.Session, acl.IdempotentWrite, acl.Cluster, acl.ClusterName) &&
 		!s.Authorizer.AuthorizeSome(c.Session, acl.Write, acl.Topic):
-		s.logDenial(c.Session, acl.IdempotentWrite, acl.Cluster, ClusterName)
+		s.logDenial(c.Session, acl.IdempotentWrite, acl.Cluster, acl.ClusterName)
 		return protocol.ClusterAuthorizationFailed
 	case (q.ProducerID == -1) != (q.ProducerEpoch == -1):
 		return protocol.InvalidRequest

@@ -5,12 +5,12 @@ import (
 	"fmt"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/broker/internal/coordinator"
+	"weir/internal/testkit/synctest"
 	"weir/protocol"
 	"weir/security/acl"
 )
@@ -83,7 +83,7 @@ func TestInitProducerID(t *testing.T) {
 			if want == protocol.None && (r.ProducerID != 0 || r.ProducerEpoch != 0) || want != protocol.None && (r.ProducerID != -1 || r.ProducerEpoch != -1) {
 				t.Errorf("%s: got producer id %d and epoch %d", c.name, r.ProducerID, r.ProducerEpoch)
 			}
-			w.auth.deny(acl.IdempotentWrite, acl.Cluster, ClusterName)
+			w.auth.deny(acl.IdempotentWrite, acl.Cluster, acl.ClusterName)
 			w.auth.deny(acl.Write, acl.Topic, "") // of some topic
 			w.auth.deny(acl.Write, acl.TransactionalID, word)
 			denied := protocol.ClusterAuthorizationFailed

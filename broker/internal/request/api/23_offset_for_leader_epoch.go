@@ -18,7 +18,7 @@ import (
 func offsetForLeaderEpoch(server *Server, call *Call, q *kmsg.OffsetForLeaderEpochRequest) (Response, error) {
 	resp := q.ResponseKind().(*kmsg.OffsetForLeaderEpochResponse)
 	img := server.Image()
-	broker := server.allows(call.Session, acl.ClusterAction, acl.Cluster, ClusterName)
+	broker := server.allows(call.Session, acl.ClusterAction, acl.Cluster, acl.ClusterName)
 	for i := range q.Topics {
 		t := &q.Topics[i]
 		rt := kmsg.NewOffsetForLeaderEpochResponseTopic()

@@ -43,7 +43,7 @@ type TxnMarker struct {
 
 func writeTxnMarkers(s *Server, c *Call, q *kmsg.WriteTxnMarkersRequest) (Response, error) {
 	code := protocol.None
-	if !s.allows(c.Session, acl.Alter, acl.Cluster, ClusterName) && !s.mayCluster(c.Session, acl.ClusterAction) {
+	if !s.allows(c.Session, acl.Alter, acl.Cluster, acl.ClusterName) && !s.mayCluster(c.Session, acl.ClusterAction) {
 		code = protocol.ClusterAuthorizationFailed
 	}
 	resp, waits := s.writeMarkers(q, code)
@@ -127,7 +127,7 @@ func (s *Server) writeMarker(
 	switch {
 	case part == nil || !slices.Contains(part.Replicas, s.NodeID):
 		return protocol.UnknownTopicOrPartition
-	case s.HoldsMarker != nil && s.HoldsMarker(partition.ID{Topic: topic.ID, Partition: n}, m):
+	case s.HoldsTxn != nil && s.HoldsTxn(partition.ID{Topic: topic.ID, Partition: n}, m.ProducerID, m.CoordinatorEpoch):
 		return protocol.NotLeaderOrFollower
 	case topic.Name == offsetsTopic:
 		return w.completeOffsets(s, n, m)

@@ -130,7 +130,7 @@ func (s *Server) verifyOffsets(
 		id.Topic = t.ID
 	}
 	add := q.Version >= 5
-	guard, code := s.Replicas.StartVerification(id, q.ProducerID, q.ProducerEpoch, 0, add)
+	guard, code := s.startVerification(id, q.ProducerID, q.ProducerEpoch, 0, add)
 	if code != protocol.None || !guard.Needed() || s.TxnVerifier == nil || !add && !s.verifiesTxns() {
 		then(id, guard, code)
 		return

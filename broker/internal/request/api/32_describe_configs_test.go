@@ -145,7 +145,7 @@ func TestDescribeConfigsRefuses(t *testing.T) {
 			code(t, r.Resources[i].ErrorCode, protocol.InvalidRequest, "a request with an unknown resource type")
 		}
 	}
-	w.auth.deny(acl.DescribeConfigs, acl.Cluster, ClusterName)
+	w.auth.deny(acl.DescribeConfigs, acl.Cluster, acl.ClusterName)
 	r := call[*kmsg.DescribeConfigsResponse](w, 4, describeOf(settingsOf(4, "1"), settingsOf(2, "gone"), settingsOf(8, "1"), settingsOf(16, "m")))
 	code(t, r.Resources[0].ErrorCode, protocol.UnknownTopicOrPartition, "authorized resources come first")
 	for i := 1; i < 4; i++ {

@@ -58,7 +58,7 @@ func TestAlterReplicaLogDirs(t *testing.T) {
 		if len(moved.moved) != 3 || moved.moved[partition.ID{Topic: a, Partition: 1}] != "/there" || moved.moved[partition.ID{Partition: 7}] != "/there" {
 			t.Errorf("got moves %v, want a-1 and partition 7 of an unknown topic to /there", moved.moved)
 		}
-		w.auth.deny(acl.Alter, acl.Cluster, ClusterName)
+		w.auth.deny(acl.Alter, acl.Cluster, acl.ClusterName)
 		if got, want := show(), "a 0=CLUSTER_AUTHORIZATION_FAILED 1=CLUSTER_AUTHORIZATION_FAILED; b 7=CLUSTER_AUTHORIZATION_FAILED; long 99=CLUSTER_AUTHORIZATION_FAILED 100=CLUSTER_AUTHORIZATION_FAILED; "; got != want {
 			t.Errorf("got %s, want %s", got, want)
 		}

@@ -70,7 +70,7 @@ func TestDescribeLogDirs(t *testing.T) {
 		if got, want := show(q), one+" b 0=60-6 1=70-7; "+two+three+"; "; got != want {
 			t.Errorf("some partitions: got %s\nwant %s", got, want)
 		}
-		w.auth.deny(acl.Describe, acl.Cluster, ClusterName)
+		w.auth.deny(acl.Describe, acl.Cluster, acl.ClusterName)
 		r := call[*kmsg.DescribeLogDirsResponse](w, v, q)
 		if denied := v >= 3 && protocol.Code(r.ErrorCode) == protocol.ClusterAuthorizationFailed; len(r.Dirs) != 0 || denied != (v >= 3) {
 			t.Errorf("without permission: got %+v", r)

@@ -53,9 +53,9 @@ func describeCluster(s *Server, c *Call, q *kmsg.DescribeClusterRequest) (Respon
 	}
 	if q.IncludeClusterAuthorizedOperations {
 		resp.ClusterAuthorizedOperations = 0
-		if s.allows(c.Session, acl.Describe, acl.Cluster, ClusterName) {
+		if s.allows(c.Session, acl.Describe, acl.Cluster, acl.ClusterName) {
 			resp.ClusterAuthorizedOperations = s.authorizedOperations(c.Session, acl.Cluster,
-				ClusterName)
+				acl.ClusterName)
 		}
 	}
 	resp.ClusterID = s.ClusterID

@@ -29,7 +29,7 @@ func TestDescribeCluster(t *testing.T) {
 		if (len(r.Brokers) == 3 && r.Brokers[2].IsFenced) != (v >= 2) {
 			t.Errorf("with fenced brokers: got %+v", r.Brokers)
 		}
-		w.auth.deny(acl.Describe, acl.Cluster, ClusterName)
+		w.auth.deny(acl.Describe, acl.Cluster, acl.ClusterName)
 		if r = call[*kmsg.DescribeClusterResponse](w, v, q); r.ErrorCode != 0 || r.ClusterAuthorizedOperations != 0 {
 			t.Errorf("without permission: got %+v", r)
 		}
@@ -76,6 +76,6 @@ func TestDescribeClusterOnController(t *testing.T) {
 			t.Errorf("leader %d: got %+v, want controller %d", leader, r, want)
 		}
 	}
-	w.auth.deny(acl.Alter, acl.Cluster, ClusterName)
+	w.auth.deny(acl.Alter, acl.Cluster, acl.ClusterName)
 	code(t, call[*kmsg.DescribeClusterResponse](w, 2, q).ErrorCode, protocol.ClusterAuthorizationFailed, "denied")
 }

@@ -192,7 +192,7 @@ func TestIncrementalAlterConfigs(t *testing.T) {
 		r := call[*kmsg.IncrementalAlterConfigsResponse](w, v, incremental(change{2, "a", nil}, change{3, "a", nil}))
 		code(t, r.Resources[0].ErrorCode, protocol.NotController, "no controller")
 		code(t, r.Resources[1].ErrorCode, protocol.InvalidRequest, "an error that the broker finds itself")
-		w.auth.deny(acl.AlterConfigs, acl.Cluster, ClusterName)
+		w.auth.deny(acl.AlterConfigs, acl.Cluster, acl.ClusterName)
 		for _, c := range []change{{4, "1", nil}, {4, "", nil}, {16, "m", nil}, {8, "1", nil}} {
 			code(t, call[*kmsg.IncrementalAlterConfigsResponse](w, v, incremental(c)).Resources[0].ErrorCode, protocol.ClusterAuthorizationFailed, "denied")
 		}

@@ -11,9 +11,12 @@ import (
 
 	"weir/controller"
 	"weir/internal/report/scrub"
+	"weir/security/acl"
 )
 
-func clusterTarget(part string) target { return target{kind: "Cluster", name: ClusterName, part: part} }
+func clusterTarget(part string) target {
+	return target{kind: "Cluster", name: acl.ClusterName, part: part}
+}
 
 func nodeTarget(id int32) target { return target{kind: "Node", name: strconv.Itoa(int(id))} }
 

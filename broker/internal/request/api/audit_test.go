@@ -9,13 +9,13 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/report/audit"
 	"weir/internal/report/balance"
+	"weir/internal/testkit/synctest"
 	"weir/protocol"
 	"weir/security/acl"
 )
@@ -152,7 +152,7 @@ func TestOnlyRealDenialsAreLogged(t *testing.T) {
 		w, lines := auditedWorld(t)
 		w.topic("hidden", []int32{1})
 		w.auth.deny(acl.Describe, acl.Topic, "hidden")
-		w.auth.deny(acl.Create, acl.Cluster, ClusterName)
+		w.auth.deny(acl.Create, acl.Cluster, acl.ClusterName)
 		w.auth.deny(acl.Create, acl.Topic, "hidden")
 		w.auth.deny(acl.Describe, acl.Group, "g")
 		w.send(10, &kmsg.MetadataRequest{IncludeClusterAuthorizedOperations: true})
@@ -201,7 +201,7 @@ func TestAuditNamesRequestServiceAndTopic(t *testing.T) {
 	defer w.s.Audit.Close()
 	w.who.Service, w.who.RemoteHost, w.who.RemotePort = "console", "10.0.0.7", "0"
 	w.topic("hidden", []int32{1})
-	w.auth.deny(acl.Delete, acl.Cluster, ClusterName)
+	w.auth.deny(acl.Delete, acl.Cluster, acl.ClusterName)
 	w.auth.deny(acl.Describe, acl.Topic, "hidden")
 	w.send(5, &kmsg.DeleteTopicsRequest{TopicNames: []string{"hidden"}})
 	committed := new(kmsg.OffsetCommitResponse)

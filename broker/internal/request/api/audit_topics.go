@@ -195,7 +195,7 @@ func auditReassignments(x *changes, q *kmsg.AlterPartitionAssignmentsRequest) fu
 func isNotFromCoordinator(s *Server, c *Call) bool {
 	id := c.Header.ClientID
 	return !bytes.HasPrefix(id, []byte("broker-")) || !bytes.HasSuffix(id, []byte("-markers")) ||
-		!s.allows(c.Session, acl.ClusterAction, acl.Cluster, ClusterName)
+		!s.allows(c.Session, acl.ClusterAction, acl.Cluster, acl.ClusterName)
 }
 
 func auditTxnMarkers(x *changes, q *kmsg.WriteTxnMarkersRequest) func(*kmsg.WriteTxnMarkersResponse) {

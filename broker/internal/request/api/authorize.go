@@ -78,7 +78,7 @@ func (s *Server) mayTopic(who *Session, op acl.Operation, topic string) bool {
 
 // mayCluster reports whether the session may do an operation on the cluster.
 func (s *Server) mayCluster(who *Session, op acl.Operation) bool {
-	return s.may(who, op, acl.Cluster, ClusterName)
+	return s.may(who, op, acl.Cluster, acl.ClusterName)
 }
 
 // mayShowTopic reports whether the description of a group may reveal one of its topics. The console

@@ -55,7 +55,7 @@ func (k *coordinatorKind) mayFind(
 	check func(*Session, acl.Operation, acl.Resource, string) bool, who *Session, key string,
 ) bool {
 	if k.needs.On == acl.Cluster {
-		key = ClusterName
+		key = acl.ClusterName
 	}
 	return check(who, k.needs.Op, k.needs.On, key)
 }

@@ -9,7 +9,6 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -19,6 +18,7 @@ import (
 	"weir/broker/internal/request/fetch"
 	"weir/config"
 	"weir/controller"
+	"weir/internal/testkit/synctest"
 	"weir/protocol"
 	"weir/protocol/record"
 )

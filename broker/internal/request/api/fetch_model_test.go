@@ -7,7 +7,6 @@ import (
 	"reflect"
 	"slices"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -16,6 +15,7 @@ import (
 	"weir/broker/internal/replication/replica"
 	"weir/config"
 	"weir/controller"
+	"weir/internal/testkit/synctest"
 	"weir/internal/testkit/testenv"
 	"weir/internal/testkit/testseed"
 	"weir/protocol"
@@ -264,7 +264,7 @@ func (m *sessionModel) changeACL() {
 		Operation: acl.All, Permission: acl.Deny,
 	}
 	if m.oneIn(8) {
-		deny.Resource, deny.Name = acl.Cluster, ClusterName
+		deny.Resource, deny.Name = acl.Cluster, acl.ClusterName
 	}
 	m.denied[protocol.UUID{0: 9}] = true
 	m.apply(&controller.ACLRecord{ID: protocol.UUID{0: 9}, Binding: deny})

@@ -277,7 +277,7 @@ func TestListGroups(t *testing.T) {
 	if got := ids(); !slices.Equal(got, []string{"g0", "g2"}) {
 		t.Errorf("a client that may describe the cluster, but not g0: got %q, want all groups", got)
 	}
-	w.auth.deny(acl.Describe, acl.Cluster, ClusterName)
+	w.auth.deny(acl.Describe, acl.Cluster, acl.ClusterName)
 	if got := ids(); !slices.Equal(got, []string{"g2"}) {
 		t.Errorf("a client that may describe neither the cluster nor g0: got %q", got)
 	}
@@ -310,7 +310,7 @@ func TestListConfigResources(t *testing.T) {
 	if _, c := list(1, 32, 5); c != protocol.UnsupportedVersion {
 		t.Errorf("an unknown resource type: got error code %v", c)
 	}
-	w.auth.deny(acl.DescribeConfigs, acl.Cluster, ClusterName)
+	w.auth.deny(acl.DescribeConfigs, acl.Cluster, acl.ClusterName)
 	if _, c := list(1); c != protocol.ClusterAuthorizationFailed {
 		t.Errorf("without permission: got error code %v", c)
 	}

@@ -101,6 +101,12 @@ func (h hooks) overlapsReset() bool {
 	return h.tracked != nil && h.s.Stale.Interrupts(h.generation)
 }
 
+// mayPredateReset reports whether a request may be the last one of a client that was closed before a reset. A topic that
+// it created would appear in the next test.
+func (s *Server) mayPredateReset(who *Session) bool {
+	return s.Stale.Generation() > 0 && who.Peer != nil && who.Peer.HasClosed()
+}
+
 // onDisconnected ends a connection for all three features.
 func (s *Server) onDisconnected(who *Session) {
 	x := &who.hooks

@@ -2,6 +2,7 @@ package api
 
 import (
 	"context"
+	"math"
 	"slices"
 	"sync"
 	"time"
@@ -138,7 +139,7 @@ func (o *produceOp) addToVerification(call *Call, request *kmsg.ProduceRequest, 
 	index := request.Topics[i].Partitions[j].Partition
 	addsPartitions := call.Header.Version >= 12
 	id := partition.ID{Topic: topic.ID, Partition: index}
-	guard, code := o.s.Replicas.StartVerification(id, b.ProducerID(), b.ProducerEpoch(),
+	guard, code := o.s.startVerification(id, b.ProducerID(), b.ProducerEpoch(),
 		b.BaseSequence(), addsPartitions)
 	if code == protocol.None && !guard.Needed() {
 		return
@@ -164,6 +165,17 @@ func (o *produceOp) addToVerification(call *Call, request *kmsg.ProduceRequest, 
 		v.question.Partitions = append(v.question.Partitions, TxnPartition{topic.Name, index})
 	}
 	v.parts = append(v.parts, batch)
+}
+
+// startVerification is Replicas.StartVerification, but makes the producer retry while its records could join a transaction
+// that has lost its marker.
+func (s *Server) startVerification(id partition.ID, producerID int64, epoch int16, seq int32, adds bool) (partition.Guard, protocol.Code) {
+	isHeld := s.HoldsTxn != nil && s.HoldsTxn(id, producerID, math.MaxInt32) // first, because a release can end the transaction
+	guard, code := s.Replicas.StartVerification(id, producerID, epoch, seq, adds)
+	if isHeld && code == protocol.None {
+		return partition.Guard{}, protocol.NotEnoughReplicas
+	}
+	return guard, code
 }
 
 // askCoordinator asks the coordinator, and reports whether the answer is already there. That is the

@@ -65,8 +65,8 @@ func TestDescribedTokens(t *testing.T) {
 // The refusal names no users and no quotas. Its shape is Kafka's.
 func TestRefusedDescriptions(t *testing.T) {
 	w := newWorld(t)
-	w.auth.deny(acl.Describe, acl.Cluster, ClusterName)
-	w.auth.deny(acl.DescribeConfigs, acl.Cluster, ClusterName)
+	w.auth.deny(acl.Describe, acl.Cluster, acl.ClusterName)
+	w.auth.deny(acl.DescribeConfigs, acl.Cluster, acl.ClusterName)
 	users := []kmsg.DescribeUserSCRAMCredentialsRequestUser{{Name: "a"}, {Name: "b"}}
 	s := call[*kmsg.DescribeUserSCRAMCredentialsResponse](w, 0, &kmsg.DescribeUserSCRAMCredentialsRequest{Users: users})
 	code(t, s.ErrorCode, protocol.ClusterAuthorizationFailed, "SCRAM credentials")

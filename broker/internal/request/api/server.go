@@ -76,8 +76,9 @@ type Server struct {
 	// OffsetMarkers ends transactions in partitions of __consumer_offsets. Nil means that there is
 	// no group coordinator.
 	OffsetMarkers OffsetMarkers
-	// HoldsMarker reports whether a marker must wait until a recovery has settled its partition. It may be nil.
-	HoldsMarker func(partition.ID, TxnMarker) bool
+	// HoldsTxn reports whether a producer's marker must wait until a recovery has settled its open transaction in a
+	// partition. For its records, coordinatorEpoch is math.MaxInt32. It may be nil.
+	HoldsTxn func(id partition.ID, producerID int64, coordinatorEpoch int32) bool
 
 	// Source knows the cluster that this one follows; nil if there is none.
 	Source Source
@@ -152,9 +153,6 @@ type Controller interface {
 	// REQUEST_TIMED_OUT, that stands for the whole request.
 	Submit(ctx context.Context, req kmsg.Request) (kmsg.Response, error)
 }
-
-// ClusterName is the name of the one resource of type acl.Cluster.
-const ClusterName = "kafka-cluster"
 
 // Authorizer reports whether a session may do an operation on a resource. It must not block.
 type Authorizer interface {

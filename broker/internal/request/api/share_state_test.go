@@ -98,7 +98,7 @@ func TestShareGroupState(t *testing.T) {
 		`{"GroupID":"g","Topics":[{"TopicID":first,"Partitions":[{"Partition":1}]},{"TopicID":second}]}`, `{}`)
 	ask("delete", 0, two(``), three("", noPartition, ""))
 	ask("read after that", 0, two(`,"LeaderEpoch":3`), three(","+noState, noState, noState))
-	w.auth.deny(acl.ClusterAction, acl.Cluster, ClusterName)
+	w.auth.deny(acl.ClusterAction, acl.Cluster, acl.ClusterName)
 	ask("delete without permission", 0, two(``), three(","+denied, denied, denied))
 }
 

@@ -42,7 +42,7 @@ func TestFindShareCoordinator(t *testing.T) {
 		if got := ask(key); got != want {
 			t.Errorf("got %s, want %s", got, want)
 		}
-		w.auth.deny(acl.ClusterAction, acl.Cluster, ClusterName)
+		w.auth.deny(acl.ClusterAction, acl.Cluster, acl.ClusterName)
 		if v >= 6 {
 			want = "CLUSTER_AUTHORIZATION_FAILED -1 :-1"
 		}

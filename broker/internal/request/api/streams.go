@@ -39,7 +39,7 @@ func (s *Server) createStreamsTopics(
 	who *Session, quota *controller.Client, reply *group.StreamsHeartbeat,
 ) {
 	var denied []string
-	if !s.allows(who, acl.Create, acl.Cluster, ClusterName) {
+	if !s.allows(who, acl.Create, acl.Cluster, acl.ClusterName) {
 		for i := range reply.Missing {
 			if name := reply.Missing[i].Topic; !s.mayTopic(who, acl.Create, name) {
 				denied = append(denied, name)

@@ -8,7 +8,6 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -17,6 +16,7 @@ import (
 	"weir/broker/internal/replication/partition/memlog"
 	"weir/config"
 	"weir/internal/sys/budget"
+	"weir/internal/testkit/synctest"
 	"weir/protocol"
 	"weir/protocol/record"
 	"weir/security/acl"
@@ -531,9 +531,9 @@ func TestWriteTxnMarkers(t *testing.T) {
 			c.code = from
 			want(markers(marker(7, 1, true, 5, 2, "__consumer_offsets", 0)), "7 __consumer_offsets-0 "+to.String())
 		}
-		b.auth.deny(acl.Alter, acl.Cluster, ClusterName)
+		b.auth.deny(acl.Alter, acl.Cluster, acl.ClusterName)
 		want(markers(marker(7, 9, true, 5, 2, "t", 0)), "7 t-0 NONE")
-		b.auth.deny(acl.ClusterAction, acl.Cluster, ClusterName)
+		b.auth.deny(acl.ClusterAction, acl.Cluster, acl.ClusterName)
 		want(markers(marker(7, 9, true, 5, 2, "t", 0)), "7 t-0 CLUSTER_AUTHORIZATION_FAILED")
 	})
 }

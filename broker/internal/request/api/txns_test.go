@@ -144,7 +144,7 @@ func TestAddPartitionsToTxnBatched(t *testing.T) {
 	if len(f.asked) != 3 {
 		t.Errorf("the coordinator got %d requests, want 3", len(f.asked))
 	}
-	w.auth.deny(acl.ClusterAction, acl.Cluster, ClusterName)
+	w.auth.deny(acl.ClusterAction, acl.Cluster, acl.ClusterName)
 	if got := call[*kmsg.AddPartitionsToTxnResponse](w, 5, q).ErrorCode; got != int16(protocol.ClusterAuthorizationFailed) {
 		t.Errorf("a client without permission for brokers' requests: got error code %v", protocol.Code(got))
 	}

@@ -11,7 +11,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -22,6 +21,7 @@ import (
 	delivery "weir/broker/internal/request/share"
 	"weir/controller"
 	"weir/internal/net/peer"
+	"weir/internal/testkit/synctest"
 	"weir/protocol"
 	"weir/protocol/record"
 )

@@ -11,8 +11,8 @@
 //
 // groups.go runs the group coordinator, txns.go the transaction coordinator, and shares.go the
 // share coordinator. sharegroups.go and deadletters.go serve package broker/internal/request/share. recovered_ends.go
-// and recovered_txns.go reconcile the coordinators with the partitions after a recovery. Start with
-// groups.go.
+// and recovered_txns.go reconcile the coordinators with the partitions after a recovery, and
+// recovered_export.go does so for an export. Start with groups.go.
 //
 // After a recovery, committed offsets are limited to the end of their partition, which only its leader can
 // report. So while a partition has had no leader since the recovery, its consumers wait, and tools get

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"log/slog"
 	"maps"
 	"math"
 	"slices"
@@ -26,15 +27,19 @@ import (
 //  2. It gets the outcome that its coordinator has recorded. If the coordinator still tracks it, it is left to that.
 //     If it cannot be told apart from a transaction with another fate, it has no outcome.
 //  3. It is aborted without an outcome only if every partition of __transaction_state has been read to its end.
-//  4. Until then, it gets no marker from a coordinator, because that may belong to a later transaction.
+//  4. Until then, it gets neither markers from a coordinator nor records, because they may belong to a later transaction.
+//  5. It is never aborted while its coordinator can commit it. If neither log has lost records, it is aborted exactly if
+//     no coordinator tracks it. Otherwise a coordinator that knows of the loss rejects the commit (txn.Losses).
 //
 // An audit follows the loss of a coordinator's log. The partition itself has all its markers, so rules 1 and 4 do not
-// apply, and a transaction is aborted exactly if no coordinator tracks it.
+// apply. A transaction is aborted exactly if no coordinator tracks it, unless its coordinator has continued from a
+// shorter replica: then rule 2 decides.
 
 // Inquiry asks a broker about transactions, for the partitions of __transaction_state that it leads.
 type Inquiry struct {
 	Partitions []int32
 	Open       []txn.Open
+	Offset     int64 // of the caller's metadata, which the coordinators must have too
 }
 
 // Verdicts is the response to an Inquiry.
@@ -64,7 +69,7 @@ func (s *Settler) oldTxns(p controller.RecoveredPartition) ([]partition.Producer
 	}
 	end, code := int64(math.MaxInt64), protocol.None
 	if p.Unsettled {
-		end, code = s.endOf(id, p.Ends[len(p.Ends)-1])
+		end, code = s.endOf(id, p.Last())
 	}
 	if code != protocol.None {
 		return nil, code
@@ -73,11 +78,11 @@ func (s *Settler) oldTxns(p controller.RecoveredPartition) ([]partition.Producer
 	return slices.DeleteFunc(producers, func(x partition.ProducerState) bool { return x.TxnFirst < 0 || x.TxnFirst >= end }), code
 }
 
-// HoldsMarker reports whether a marker has to be retried later. That of an administrator's abort passes: it repeats the
-// partition's coordinator epoch, which every coordinator since the recovery exceeds.
-func (s *Settler) HoldsMarker(id partition.ID, m api.TxnMarker) bool {
+// Holds implements api.Server.HoldsTxn. The marker of an administrator's abort passes: it repeats the partition's
+// coordinator epoch, which every coordinator since the recovery exceeds.
+func (s *Settler) Holds(id partition.ID, producerID int64, coordinatorEpoch int32) bool {
 	img := s.image.Load()
-	if img.Feature(controller.RecoveryVersion) == 0 || m.ProducerID >= img.RecoveredProducerID() {
+	if img.Feature(controller.RecoveryVersion) == 0 || producerID >= img.RecoveredProducerID() {
 		return false
 	}
 	p := img.Recovered(controller.PartitionID(id))
@@ -87,7 +92,7 @@ func (s *Settler) HoldsMarker(id partition.ID, m api.TxnMarker) bool {
 	open, code := s.oldTxns(p)
 	return code != protocol.None || slices.ContainsFunc(open, func(x partition.ProducerState) bool {
 		_, tracked := s.tracked.Load(txnKey{id, x.ID, x.TxnFirst, p.Audit})
-		return x.ID == m.ProducerID && !tracked && m.CoordinatorEpoch > max(x.CoordinatorEpoch, 0)
+		return x.ID == producerID && !tracked && coordinatorEpoch > max(x.CoordinatorEpoch, 0)
 	})
 }
 
@@ -107,7 +112,7 @@ func (s *Settler) endTxns(ctx context.Context, img *controller.Image, led []cont
 				continue
 			}
 			o := txn.Open{Topic: img.TopicByID(p.ID.Topic).Name, Partition: p.ID.Partition, ProducerID: x.ID, Epoch: x.Epoch}
-			o.Audit, o.AfterLoss = !p.Unsettled, p.Unsettled && p.Ends[len(p.Ends)-1].IsLoss()
+			o.Audit, o.AfterLoss, o.Kept = !p.Unsettled, p.Unsettled && p.Last().IsLoss(), p.Last().Kept
 			if failure := s.locate(ctx, key.partition, x, &o); failure != nil {
 				err = fmt.Errorf("read %s: %w", partitionName(img, p.ID), failure)
 				continue
@@ -142,7 +147,7 @@ func (s *Settler) locate(ctx context.Context, id partition.ID, x partition.Produ
 		return start.Code
 	}
 	o.AfterMs, o.MaxEarlier = -1, x.TxnFirst // each earlier transaction has a marker
-	if x.TxnFirst < start.Offset || o.Audit {
+	if x.TxnFirst < start.Offset {
 		return nil
 	}
 	sequence := int64(-1) // the number of the epoch's earlier records; transactional offsets are not numbered
@@ -237,7 +242,7 @@ func (s *Settler) askAll(ctx context.Context, img *controller.Image, open []txn.
 		}
 	}
 	for _, leader := range slices.Sorted(maps.Keys(byLeader)) {
-		q, resp := Inquiry{byLeader[leader], open}, Verdicts{}
+		q, resp := Inquiry{byLeader[leader], open, img.Offset}, Verdicts{}
 		if leader < 0 {
 			resp.Failure = fmt.Sprintf("partitions %v of %s are offline", q.Partitions, txnTopic)
 		} else if leader == s.cfg.NodeID {
@@ -265,10 +270,15 @@ func (all *Verdicts) merge(other Verdicts) {
 func (x *Txns) Inquire(ctx context.Context, q *Inquiry) Verdicts {
 	all, log := Verdicts{Verdicts: make([]txn.Verdict, len(q.Open))}, x.leadership.log
 	for _, n := range q.Partitions {
-		img := x.image.Load()
-		inquiry, err := txn.NewInquiry(q.Open, recoveredEpoch(img, n)), coordinator.ErrNotCoordinator
-		if p := img.Topic(txnTopic).Partition(n); p != nil {
-			inquiry.HasGap = img.LastLoss(controller.PartitionID{Topic: img.Topic(txnTopic).ID, Partition: n}).Partly
+		img, id := x.image.Load(), controller.PartitionID(log.idOf(n))
+		own := img.Recovered(id)
+		last := own.Last()
+		inquiry, err := txn.NewInquiry(q.Open, last.Epoch), coordinator.ErrNotCoordinator
+		if p := img.Partition(id.Topic, n); p != nil && img.Offset >= q.Offset {
+			inquiry.HasGap, inquiry.IsKept = img.LastLoss(id).Partly, last.Kept
+			if last.Loss.Partly {
+				inquiry.GapBefore = own.FirstProducerID
+			}
 			if _, err = log.Load(ctx, n, p.LeaderEpoch, inquiry); err == nil && log.Committed(n, p.LeaderEpoch) <= inquiry.Last {
 				err = protocol.NotEnoughReplicas // another leader could decide differently
 			}
@@ -282,14 +292,23 @@ func (x *Txns) Inquire(ctx context.Context, q *Inquiry) Verdicts {
 	return all
 }
 
-// recoveredEpoch returns the first leader epoch of a partition of __transaction_state after the last recovery.
-func recoveredEpoch(img *controller.Image, n int32) int32 {
-	if t := img.Topic(txnTopic); t != nil {
-		if ends := img.Recovered(controller.PartitionID{Topic: t.ID, Partition: n}).Ends; len(ends) > 0 {
-			return ends[len(ends)-1].Epoch
-		}
+// lossesOf returns the losses for the machine of a partition. Those of its own log change the leader epoch, and so do not
+// change while the machine exists.
+func (x *Txns) lossesOf(n int32, log *slog.Logger) txn.Losses {
+	own := x.image.Load().Recovered(controller.PartitionID(x.leadership.log.idOf(n)))
+	return txn.Losses{
+		FirstProducerID: own.FirstProducerID,
+		HasGap:          own.Last().Loss.Partly,
+		HasLost: func(epoch int32, topic string, partition int32) bool {
+			img := x.image.Load()
+			t := img.Topic(topic)
+			return t != nil && img.HasLost(own, epoch, controller.PartitionID{Topic: t.ID, Partition: partition})
+		},
+		OnAbort: func(id string) {
+			log.Warn("aborted an open transaction and fenced its producer, because one of its partitions or its coordinator may "+
+				"have lost records; restart the producer", "transactional_id", id)
+		},
 	}
-	return 0
 }
 
 // endTxn writes a marker, unless the producer's state has changed since it was read.

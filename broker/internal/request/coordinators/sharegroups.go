@@ -123,7 +123,7 @@ func (g *ShareGroups) groupConfig(id string) *delivery.GroupConfig {
 	case reset == "earliest":
 		c.ResetMs = earliestOffset
 	case strings.HasPrefix(reset, "by_duration:"):
-		ago, _ := config.ParseISODuration(reset[len("by_duration:"):])
+		ago, _ := config.ResetDuration(reset[len("by_duration:"):])
 		c.ResetMs = ago.Milliseconds()
 		c.ResetAgo = true
 	default:

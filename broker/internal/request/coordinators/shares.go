@@ -1,10 +1,12 @@
 package coordinators
 
 import (
+	"slices"
 	"sync/atomic"
 
 	"weir/broker/internal/coordinator"
 	"weir/broker/internal/coordinator/share"
+	"weir/broker/internal/replication/partition"
 	"weir/broker/internal/request/api"
 	"weir/controller"
 	"weir/internal/net/peer"
@@ -57,7 +59,7 @@ func NewShares(c Config, others *peer.Pool) *Shares {
 			m := share.New(x.config, x.numPartitions, partition)
 			id := x.leadership.log.idOf(partition)
 			m.UseLimit(limitOf(id, x.image.Load))
-			if len(x.image.Load().Losses(controller.PartitionID(id))) > 0 {
+			if mayLackStates(x.image.Load(), id) {
 				m.ExpectLostStates()
 			}
 			return m
@@ -73,6 +75,18 @@ func NewShares(c Config, others *peer.Pool) *Shares {
 	c.Replicas.WatchRepairs(x.leadership.noteRepair)
 	x.updates.updateAll = x.pruneMachines
 	return x
+}
+
+// mayLackStates reports whether a partition of the share coordinator may be older than the groups that have initialized
+// states in it: it has lost data, or was recovered. The groups' log counts too, because recovered metadata can lack the
+// share coordinator's topic.
+func mayLackStates(img *controller.Image, id partition.ID) bool {
+	if len(img.Recovered(controller.PartitionID(id)).Ends) > 0 {
+		return true
+	}
+	groups := img.Topic(offsetsTopic)
+	isRecovery := func(e controller.RecoveredEnd) bool { return !e.IsLoss() }
+	return groups != nil && slices.ContainsFunc(img.Recovered(controller.PartitionID{Topic: groups.ID}).Ends, isRecovery)
 }
 
 // Disconnect ends the requests to other brokers.

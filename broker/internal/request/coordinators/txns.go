@@ -64,7 +64,11 @@ func NewTxns(c Config, markers, verifications *peer.Pool) *Txns {
 	x.image.Store(img)
 	x.config.Store(x.machineConfig(img))
 	x.Runtime = coordinator.New(coordinator.Config[*txn.Machine]{
-		New:     func(_, epoch int32) *txn.Machine { return txn.New(x.config.Load(), x, epoch) },
+		New: func(n, epoch int32) *txn.Machine {
+			m := txn.New(x.config.Load(), x, epoch)
+			m.SetLosses(x.lossesOf(n, c.Log))
+			return m
+		},
 		Log:     x.leadership.log,
 		Changed: x.updateMachine,
 		Send:    x.sendRequest,

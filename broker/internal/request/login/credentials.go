@@ -20,14 +20,8 @@ var ErrPassword = errors.New("invalid username or password")
 // maxSteps limits the messages of a login with a password. SCRAM has two in each direction.
 const maxSteps = 4
 
-// CheckPassword returns the user with this name and password. It accepts the users of all
+// FindPassword returns the user with this name and password, and the mechanism that has accepted them. It tries all
 // mechanisms that have passwords, which are PLAIN and SCRAM.
-func (l *Listener) CheckPassword(name, password string) (*sasl.Identity, error) {
-	who, _, err := l.FindPassword(context.Background(), name, password)
-	return who, err
-}
-
-// FindPassword is like CheckPassword, and also returns the mechanism that has accepted the password.
 func (l *Listener) FindPassword(ctx context.Context, name, password string) (*sasl.Identity, security.Mechanism, error) {
 	for _, mechanism := range security.Mechanisms {
 		client := &security.Credentials{Mechanism: mechanism, User: name, Password: password}

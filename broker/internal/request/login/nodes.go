@@ -368,5 +368,5 @@ func (x *Logins) MayJoin(client acl.Client) bool {
 	if img == nil || img.Offset == 0 {
 		return rules.SuperUser(client.Principal)
 	}
-	return rules.Allows(img.ACLIndex(), client, acl.ClusterAction, acl.Cluster, "kafka-cluster")
+	return rules.Allows(img.ACLIndex(), client, acl.ClusterAction, acl.Cluster, acl.ClusterName)
 }

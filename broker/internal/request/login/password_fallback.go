@@ -40,9 +40,7 @@ func (p *passwordLogin) secure(
 	}
 	c.Mechanism = order[0]
 	out, err := c.Secure(ctx, nc, address)
-	// Earlier versions do not know processMechanism. But a listener that lacks the configured mechanism
-	// says nothing about the password.
-	if !isRefusal(err) && (order[0] == p.Credentials || !errors.As(err, new(*connect.MechanismError))) {
+	if !isRefusal(err) {
 		return out, err
 	}
 	if nc, again := dial(); again == nil {

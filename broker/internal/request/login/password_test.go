@@ -5,8 +5,8 @@ import (
 	"testing"
 )
 
-// TestCheckPassword logs in users of PLAIN and of SCRAM with their names and passwords.
-func TestCheckPassword(t *testing.T) {
+// TestFindPassword logs in users of PLAIN and of SCRAM with their names and passwords.
+func TestFindPassword(t *testing.T) {
 	const scramModule = "org.apache.kafka.common.security.scram.ScramLoginModule required " +
 		`username="ada" password="hush";`
 	x, _, err := open(t, "", "listeners=SASL_PLAINTEXT://127.0.0.1:1 "+
@@ -20,17 +20,17 @@ func TestCheckPassword(t *testing.T) {
 	defer x.Close()
 	l := x.Listener("SASL_PLAINTEXT")
 	for _, user := range []string{"u", "ada"} {
-		who, err := l.CheckPassword(user, "hush")
+		who, _, err := l.FindPassword(t.Context(), user, "hush")
 		if err != nil || who.Name != user {
 			t.Errorf("%s cannot log in: %v, %v", user, who, err)
 		}
 		for _, wrong := range []string{"", "Hush", "hush\x00hush"} {
-			if who, err := l.CheckPassword(user, wrong); !errors.Is(err, ErrPassword) || who != nil {
+			if who, _, err := l.FindPassword(t.Context(), user, wrong); !errors.Is(err, ErrPassword) || who != nil {
 				t.Errorf("%s logs in with %q: %v, %v", user, wrong, who, err)
 			}
 		}
 	}
-	if _, err := l.CheckPassword("nobody", "hush"); !errors.Is(err, ErrPassword) {
+	if _, _, err := l.FindPassword(t.Context(), "nobody", "hush"); !errors.Is(err, ErrPassword) {
 		t.Errorf("an unknown user gets %v", err)
 	}
 }

@@ -17,7 +17,7 @@ import (
 
 // processMechanism is the SASL mechanism with which a running node proves that it is a process that
 // the cluster knows. The node uses it when another node refuses its password, because the password
-// was changed while the node was running. Nodes of earlier versions do not support it.
+// was changed while the node was running.
 //
 // Each process has a key, and its incarnation id is a hash of the public key. The incarnation ids
 // of all brokers are in the metadata. So no password is needed, and whoever knows the old password

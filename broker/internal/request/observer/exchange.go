@@ -99,11 +99,6 @@ func (x *exchange) run(ctx context.Context) {
 	ctx, cancel := handshake.WithTimeout(ctx, callTimeout)
 	defer cancel()
 	x.answers, x.transactionalIDs = map[findings.Question]findings.Answer{}, map[int64]string{}
-	if !x.img.AllSupport(controller.FindingsVersion) {
-		x.gaps = append(x.gaps, "most findings need data from all brokers, and one runs an older version")
-		maps.DeleteFunc(x.requests, func(id int32, _ *Request) bool { return id != o.cfg.NodeID })
-		x.to(o.cfg.NodeID).Uses = nil
-	}
 	var mu sync.Mutex
 	var calls sync.WaitGroup
 	for id, q := range x.requests {

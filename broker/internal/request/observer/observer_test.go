@@ -5,7 +5,6 @@ import (
 	"log/slog"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -14,6 +13,7 @@ import (
 	"weir/controller"
 	"weir/internal/report/findings"
 	"weir/internal/report/grouphistory"
+	"weir/internal/testkit/synctest"
 	"weir/protocol/record"
 )
 

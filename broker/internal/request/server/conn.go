@@ -239,7 +239,7 @@ func (c *conn) denyStream(remote string) {
 	if normal := c.srv.streams.Deny(c.transport(), c.reader.takeRest(), err.Error()); !normal {
 		c.srv.audit.Denied(audit.Event{
 			Principal: c.session.Principal, Address: remote, Listener: c.session.ListenerName,
-			Operation: acl.ClusterAction.String(), Resource: "Cluster:" + api.ClusterName,
+			Operation: acl.ClusterAction.String(), Resource: "Cluster:" + acl.ClusterName,
 		})
 		c.srv.warnRefused(remote, c.session.ListenerName, err)
 	}

@@ -11,7 +11,6 @@ import (
 	"runtime"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -19,6 +18,7 @@ import (
 	"weir/broker/internal/request/api"
 	"weir/broker/metrics"
 	"weir/config"
+	"weir/internal/testkit/synctest"
 	"weir/internal/testkit/testseed"
 	"weir/protocol"
 )

@@ -15,7 +15,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/broker/internal/request/api"
 	"weir/broker/internal/request/login"
 	"weir/protocol"
 	"weir/security/acl"
@@ -200,7 +199,7 @@ func (c *conn) mayJoin() bool {
 	select {
 	case <-c.srv.ready:
 		return c.srv.api.Authorizer.Authorize(&c.session, acl.ClusterAction, acl.Cluster,
-			api.ClusterName)
+			acl.ClusterName)
 	default:
 		// An invalid address matches no ACL that names a host.
 		host, _ := netip.ParseAddr(c.session.RemoteHost)

@@ -4,9 +4,9 @@ import (
 	"strings"
 	"testing"
 
-	"weir/broker"
 	"weir/broker/internal/tests/testbed"
 	"weir/controller"
+	"weir/internal/report/status"
 )
 
 // After an upgrade, each active controller logs once how to raise the features, and the status of
@@ -19,7 +19,7 @@ func TestUnusedFeatures(t *testing.T) {
 		t.Helper()
 		// broker 2 may hear of them late
 		testbed.Eventually(t, what+": the status lists "+features, func() bool {
-			s, err := broker.ReadClusterStatus(t.Context(), c.Broker(2).Addr())
+			s, err := status.Read(t.Context(), c.Broker(2).Addr())
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -28,7 +28,7 @@ func recoverNode(t *testing.T, dir string, confirm func(broker.Recovery) error, 
 		t.Fatal(err)
 	}
 	cfg := broker.Config{Settings: static, Logger: slog.New(slog.DiscardHandler)}
-	err = cfg.Recover(testwait.Context(t), func(asked broker.Recovery) error { r = asked; return confirm(r) })
+	err = cfg.Recover(testwait.Context(t), broker.RecoveryOptions{}, func(asked broker.Recovery) error { r = asked; return confirm(r) })
 	return r, err
 }
 

@@ -4,9 +4,9 @@ import (
 	"strings"
 	"testing"
 
-	"weir/broker"
 	"weir/broker/internal/tests/testbed"
 	"weir/controller"
+	"weir/internal/report/status"
 	"weir/internal/testkit/testwait"
 )
 
@@ -39,7 +39,7 @@ func TestRecoveryAndPolicyAreReported(t *testing.T) {
 			t.Errorf("with %d partitions: recovered at %v, lost at %v", partitions, got[recoveredAt], at)
 		}
 	}
-	s, err := broker.ReadClusterStatus(t.Context(), c.Broker(2).Addr())
+	s, err := status.Read(t.Context(), c.Broker(2).Addr())
 	if err != nil {
 		t.Fatal(err)
 	}

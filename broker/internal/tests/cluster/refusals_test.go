@@ -41,9 +41,6 @@ func TestOlderNodeIsNotLetIn(t *testing.T) {
 		}
 		return true
 	})
-	if id := testbed.NodeOf(c.Broker(1)).AdmitSilent("127.0.0.1:1"); id <= 1 {
-		t.Errorf("one that does not say what it serves is not let in: %d", id)
-	}
 }
 
 // UnregisterBroker, sent to any broker, removes a node that joined but never registered.

@@ -8,6 +8,8 @@ import (
 	"weir/broker/internal/replication/partition"
 	"weir/broker/internal/replication/partition/memlog"
 	"weir/controller"
+	"weir/internal/report/reach"
+	"weir/internal/report/tagged"
 	"weir/protocol"
 )
 
@@ -302,6 +304,11 @@ func (b *broker) runHeartbeats() {
 	b.logReport().AddTo(q)
 	b.sickness().AddTo(q)
 	b.diskUsage().AddTo(q)
+	var probed reach.Report // probes are not simulated, and moves wait for them
+	for _, other := range b.img.Brokers() {
+		probed.Confirmed = append(probed.Confirmed, other.ID)
+	}
+	tagged.SetJSON(&q.UnknownTags, protocol.ReachTag, probed)
 	b.submit(q, func(r kmsg.Response) {
 		a := r.(*kmsg.BrokerHeartbeatResponse)
 		switch b.asksForUsage = controller.AsksForDiskUsage(a); {
@@ -323,7 +330,7 @@ func (b *broker) register() {
 	q.Rack = b.rack()
 	q.IncarnationID = [16]byte{byte(b.id), byte(b.incarnation >> 8), byte(b.incarnation)}
 	q.Listeners = []kmsg.BrokerRegistrationRequestListener{{Name: "P", Host: "h", Port: uint16(b.id)}}
-	for _, f := range append(slices.Clip(controller.SupportedFeatures), controller.LogReports, controller.LeaderlessReports) {
+	for _, f := range controller.BrokerFeatures() {
 		q.Features = append(q.Features, kmsg.BrokerRegistrationRequestFeature{
 			Name:                f.Name,
 			MinSupportedVersion: f.Min,

@@ -103,7 +103,7 @@ func (c *checker) checkHighWatermark(r *replica) {
 		}
 		c.highWatermarks[k] = hw
 	}
-	if stable := r.partition.LastStable(); hw > r.log.End() || stable > hw || stable < r.log.Start() {
+	if stable := r.partition.LastStable(); hw > r.log.End() || stable > hw || stable < r.partition.LogStart() {
 		c.w.fail("%s on broker %d: last stable offset %d and high watermark %d do not fit log "+
 			"%d..%d", c.w.partitionName(r.id), r.b.id, stable, hw, r.log.Start(), r.log.End())
 	}

@@ -16,8 +16,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/broker"
 	"weir/broker/internal/tests/testbed"
+	"weir/internal/report/status"
 	"weir/internal/testkit/testenv"
 	"weir/protocol"
 	"weir/wal/vfs"
@@ -268,7 +268,7 @@ func TestMissingDirectory(t *testing.T) {
 				t.Errorf("log directories: %v", codes)
 			}
 			if name == "a file" {
-				s, err := broker.ReadClusterStatusFrom(t.Context(), f)
+				s, err := status.ReadFrom(t.Context(), f)
 				if err != nil {
 					t.Fatal(err)
 				}

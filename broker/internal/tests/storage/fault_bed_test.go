@@ -132,7 +132,7 @@ func ask[R kmsg.Response](f *faulty, q kmsg.Request, version int16) R {
 	return resp.(R)
 }
 
-// Request implements broker.Requester.
+// Request implements status.Requester.
 func (f *faulty) Request(_ context.Context, q kmsg.Request) (kmsg.Response, error) {
 	return ask[kmsg.Response](f, q, q.GetVersion()), nil
 }

@@ -21,7 +21,7 @@ import (
 // made of them. Short tests have the rules of Windows for open files. That all data is there is
 // what TestKeptData of compat-tests checks.
 func TestKeptDirectories(t *testing.T) {
-	for _, commit := range []string{"0961f29", "332d49b", "42c609d", "a1cfec2", "f1b4504", "0ec3bf5", "cb38d5a"} {
+	for _, commit := range []string{"0961f29", "332d49b", "42c609d", "a1cfec2", "f1b4504", "0ec3bf5", "cb38d5a", "994f6ac"} {
 		t.Run(commit, func(t *testing.T) {
 			dir := t.TempDir()
 			unpackInto(t, filepath.Join("..", "..", "..", "..", "compat-tests", "testdata", commit+".tar.gz"), dir)

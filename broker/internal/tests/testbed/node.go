@@ -56,7 +56,7 @@ func (n Node) Finalize(ctx context.Context, name string, level int16) error {
 
 // AdmitSilent lets a node in that does not say which features it serves, and returns its id.
 func (n Node) AdmitSilent(address string) int32 {
-	return n.Quorum().Admit(quorum.Presence{Node: -1, Address: address, Empty: true}).Node
+	return n.Quorum().Admit(quorum.Presence{Node: -1, Address: address, Empty: true, Features: controller.SupportedFeatures}).Node
 }
 
 // MayFound reports whether a node that was told of another one may found a cluster.

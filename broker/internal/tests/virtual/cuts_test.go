@@ -52,9 +52,9 @@ func allCuts(nodes int32) (cuts []cut) {
 // Any such cut leaves two of three replicas that reach each other and a controller, so all partitions
 // must continue. A soak runs every cut, and other runs a sample.
 func TestEveryCut(t *testing.T) {
-	for nodes, sample := range map[int]uint64{3: 7, 5: 37} {
+	for nodes, sample := range map[int]int{3: 7, 5: 37} {
 		for i, k := range allCuts(int32(nodes)) {
-			if os.Getenv("WEIR_VIRTUAL_SOAK") != "" || (testseed.Get(t)+uint64(i))%sample == 0 {
+			if isSampled(t, i, sample) {
 				t.Run(fmt.Sprint(nodes, " nodes ", k.kind, " from ", k.from, " to ", k.to), func(t *testing.T) {
 					Run(t, Options{Nodes: nodes}, k.survive)
 				})
@@ -125,4 +125,9 @@ func writeSteadily(c *Cluster, topic string, partitions int) (stop func()) {
 		c.Logf("the slowest write to %s took %v", topic, slices.Max(slowest))
 		c.written[topic] = append(c.written[topic], slices.Concat(written...)...)
 	}
+}
+
+// isSampled selects one in n of a test's cases by the seed, and all in the soak.
+func isSampled(t *testing.T, index, n int) bool {
+	return os.Getenv("WEIR_VIRTUAL_SOAK") != "" || (testseed.Get(t)+uint64(index))%uint64(n) == 0
 }

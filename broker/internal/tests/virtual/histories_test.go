@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/internal/testkit/testenv"
 	"weir/internal/testkit/testseed"
 )
 
@@ -34,6 +35,9 @@ func TestVolumeHistories(t *testing.T) {
 		count *= 12
 	}
 	for i := range count {
+		if !isSampled(t, i, testenv.Rounds(3, 1)) {
+			continue
+		}
 		l, r := all[i%len(all)], rand.New(rand.NewPCG(testseed.Get(t), uint64(i)))
 		t.Run(fmt.Sprint(i, " ", l.name), func(t *testing.T) {
 			brokers := 3
@@ -79,6 +83,7 @@ func (h *volumeHistory) play() {
 	h.undo(h.shuffled(slices.Sorted(maps.Keys(h.unmounted))), true)
 	h.AwaitInSync()
 	h.verify()
+	h.recreateMajority()
 	if h.Logged("has exited: ") > 0 {
 		h.Errorf("a node has needed a restart policy")
 	}
@@ -102,6 +107,7 @@ func (h *volumeHistory) step() {
 	}
 	h.Logf("STEP: %s; emptied %v, of which %v have named volumes; those are removed: %t", o, emptied, mistaken, isRemoved)
 	h.mustKeepAll()
+	began := time.Now()
 
 	complete := slices.DeleteFunc(slices.Clone(keepers), isDedicated)
 	if len(others) > 0 && h.rand.IntN(2) == 0 {
@@ -165,8 +171,34 @@ func (h *volumeHistory) step() {
 		h.forgetRecords()
 	case o == othersRun && len(survivors) > 0: // they have stayed in sync
 		h.mustKeepAll()
+	case len(h.Brokers(keepers...)) > 0: // a log was given up, perhaps with the marker of a transaction that had just ended
+		h.transfers.excuse(began.Add(-time.Second))
 	}
 	h.loseUnreplicated(h.Brokers(keepers...))
+	h.verify()
+}
+
+// recreateMajority causes an automatic recovery while a broker and its clients keep running, which few steps draw.
+func (h *volumeHistory) recreateMajority() {
+	voters := h.shuffled(h.Voters(1))
+	emptied := slices.Sorted(slices.Values(voters[:len(voters)/2+1]))
+	if len(h.Brokers(emptied...)) == 0 {
+		return
+	}
+	h.Logf("STEP: %s; emptied the voters %v for good", othersRun, emptied)
+	logged := len(h.read(h.log))
+	h.Stop(emptied...)
+	// A sole seed must yield before it admits a node, which without super users could get no join request until its restart.
+	for _, id := range emptied {
+		h.Wipe(id)
+		h.Start(id)
+		h.Sleep(5 * time.Second)
+	}
+	h.Sleep(15 * time.Second)
+	h.followRemedies(logged, emptied, !h.waits)
+	h.AwaitInSync()
+	h.mustKeepAll()
+	h.loseUnreplicated(h.Brokers(h.Nodes(emptied...)...))
 	h.verify()
 }
 

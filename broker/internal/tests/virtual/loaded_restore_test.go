@@ -22,7 +22,7 @@ import (
 //
 //  1. No group skips a record that is written after the recovery, and all other guarantees of the workload hold for those.
 //  2. No schema id is reused.
-//  3. No transaction hangs.
+//  3. No transaction hangs, no aborted record becomes visible, and later commits are visible whole.
 func TestRandomRestoresUnderLoad(t *testing.T) { runSeeds(t, runLoadedRestores) }
 
 func TestOneRandomRestoreUnderLoad(t *testing.T) { runLoadedRestores(t, testseed.Get(t)) }
@@ -46,14 +46,18 @@ func runLoadedRestores(t *testing.T, seed uint64) time.Duration {
 	return Run(t, o, func(c *Cluster) {
 		x := &timeTravel{episode: episode{c, r}, backups: map[int32][]func(){}}
 		load.Client = c.clientOptions
-		schemas := map[string]int{}
+		schemas, transfers := map[string]int{}, c.newTransfers()
+		c.CreateTopic(transferTopic, c.Brokers()[:load.Replicas], c.Brokers()[o.Nodes-int(load.Replicas):])
 		for round := 0; !c.Failed(); round++ {
 			c.Logf("ROUND %d", round)
 			load.Resume = round > 0
 			w := workload.Start(c, load)
 			c.closers = append(c.closers, w.Close)
+			transfers.start()
 			x.registerSchema(schemas, int(load.Replicas))
+			transfers.verify()
 			if round == 2 {
+				transfers.stop()
 				w.Finish()
 				x.Check()
 				return
@@ -66,8 +70,11 @@ func runLoadedRestores(t *testing.T, seed uint64) time.Duration {
 				x.backups[id] = append(x.backups[id], pick(x.episode, x.Backup, x.Backup, x.coldBackup)(id))
 			}
 			x.registerSchema(schemas, int(load.Replicas))
+			transfers.verify()
+			transfers.stop()
 			w.Finish()
 			x.Check()
+			transfers.excuse(time.Time{})
 			x.putBackSome()
 			x.recoverAll()
 			x.AwaitInSync()

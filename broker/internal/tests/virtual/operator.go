@@ -20,6 +20,7 @@ import (
 	"weir/client/rebalance"
 	"weir/internal/report/balance"
 	"weir/internal/report/scrub"
+	"weir/internal/report/status"
 )
 
 // This file has the procedures of docs/cluster.md. They call the packages behind the commands.
@@ -97,7 +98,7 @@ func (c *Cluster) Recover(id int32) {
 	c.stopped(id)
 	p, cfg := c.newProcess(id)
 	defer p.sockets.Kill()
-	c.Must(cfg.Recover(c.Context(), func(r broker.Recovery) error {
+	c.Must(cfg.Recover(c.Context(), broker.RecoveryOptions{}, func(r broker.Recovery) error {
 		c.Logf("weir cluster recover: %+v", r)
 		return nil
 	}))
@@ -126,14 +127,14 @@ func (c *Cluster) Scrub(id int32) {
 }
 
 // Status is weir cluster status, from a node.
-func (c *Cluster) Status(id int32) (status *broker.ClusterStatus) {
+func (c *Cluster) Status(id int32) (s *status.Cluster) {
 	admin := c.newClient(kgo.SeedBrokers(c.addresses(id)...))
 	defer admin.Close()
 	c.Await(time.Minute, fmt.Sprintf("node %d reports its status", id), func(ctx context.Context) (err error) {
-		status, err = broker.ReadClusterStatusFrom(ctx, admin.SeedBrokers()[0])
+		s, err = status.ReadFrom(ctx, admin.SeedBrokers()[0])
 		return err
 	})
-	return status
+	return s
 }
 
 // Metric returns the sum of a node's samples of a metric.

@@ -5,7 +5,6 @@ package virtual
 import (
 	"context"
 	"fmt"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -14,7 +13,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"weir/internal/testkit/testseed"
+	"weir/internal/testkit/testenv"
 )
 
 // The configs of compose files.
@@ -98,9 +97,9 @@ var layouts = []layout{
 	{"Redpanda, one seed", Options{Layout: redpandaSeeds(1)}, prefixes([]int32{1}, []int32{2, 3})},
 }
 
-// The seed decides which cases have a configured cluster id. The soak runs each with and without.
+// The seed decides which cases run, and which have a configured cluster id. The soak runs each with and without.
 func TestRecreatedNodes(t *testing.T) {
-	n := testseed.Get(t)
+	n := 0
 	for _, l := range layouts {
 		for _, emptied := range l.subsets {
 			n++
@@ -109,7 +108,7 @@ func TestRecreatedNodes(t *testing.T) {
 					break // there are no others
 				}
 				for j, set := range [][]string{nil, {fixedClusterID}} {
-					if (n+uint64(i+j))%2 == 0 || os.Getenv("WEIR_VIRTUAL_SOAK") != "" {
+					if isSampled(t, n+i+j, testenv.Rounds(6, 2)) {
 						t.Run(fmt.Sprintf("%s/%v/%s/fixed id %t", l.name, emptied, o, set != nil), func(t *testing.T) {
 							Run(t, inImage(l.options, set...), func(c *Cluster) { c.playRecreation(emptied, o) })
 						})

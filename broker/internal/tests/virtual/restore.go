@@ -31,7 +31,7 @@ func (c *Cluster) Restore(on int32, o broker.RecoveryOptions) (shown broker.Reco
 	p, cfg := c.newProcess(on)
 	defer p.sockets.Kill()
 	o.Restore = true
-	if err = cfg.RecoverWith(ctx, o, func(r broker.Recovery) error { shown = r; return nil }); err != nil {
+	if err = cfg.Recover(ctx, o, func(r broker.Recovery) error { shown = r; return nil }); err != nil {
 		cancel()
 	}
 	for range others {

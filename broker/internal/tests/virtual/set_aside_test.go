@@ -252,6 +252,28 @@ func TestWaitKeepsDataInPlace(t *testing.T) {
 	}
 }
 
+// Following a remedy restarts the node, after which its young cluster is no longer fresh.
+func TestRemedyOfYoungSecondCluster(t *testing.T) {
+	Run(t, inImage(Options{}, "lost.data.policy=wait", fixedClusterID), func(c *Cluster) {
+		c.Stop(c.Nodes()...)
+		c.Wipe(3)
+		c.node(3).set, c.node(3).isExpendable = []string{"lost.data.directories=none", "cluster.join=", "node.id=3"}, false
+		c.Start(3)
+		c.AwaitReady(3)
+		_, err := kadm.NewClient(c.Client(kgo.SeedBrokers(c.addresses(3)...))).CreateTopic(c.Context(), 1, 1, nil, "own")
+		c.Must(err)
+		c.Start(1, 2)
+		c.Sleep(30 * time.Second)
+		c.expectNothingAside(c.Nodes()...)
+		c.giveUp(map[int32]string{3: c.ownRemedy(3)})
+		c.Sleep(30 * time.Second)
+		if len(c.setAside(3)) == 0 {
+			c.Fatalf("node 3 has not left its second cluster")
+		}
+		c.AwaitInSync()
+	})
+}
+
 // The empty nodes keep running while the last volume is removed too.
 func TestEmptyTheLastVoter(t *testing.T) {
 	for name, o := range map[string]Options{"ZooKeeper": {Layout: withZooKeeper}, "Redpanda": {Layout: redpandaSeeds(1, 2, 3)},
@@ -398,7 +420,7 @@ func TestClaimOfAnAbandonedCluster(t *testing.T) {
 		c.Must(os.MkdirAll(dir, 0o755))
 		c.Must(os.WriteFile(filepath.Join(dir, "meta.properties"),
 			[]byte("version=1\n"+fixedClusterID+"\nnode.id=1\ndirectory.id=tAfHjhx8SCyQQTyqAXoEog\n"), 0o644))
-		c.Cut(1, FirstController) // so that the summons arrives first
+		c.Cut(1, FirstController) // so that the join request arrives first
 		c.Start(1, FirstController)
 		c.Sleep(15 * time.Second)
 		c.Heal()

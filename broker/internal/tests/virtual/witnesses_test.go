@@ -21,11 +21,12 @@ const (
 	witnessGroup = "witness"
 )
 
-// witnesses are an idempotent producer, a transactional one and a group, which run throughout a story, and an ACL
+// witnesses are an idempotent producer, transactional ones and a group, which run throughout a story, and an ACL
 // and a user. Like applications, they replace a client that has failed.
 type witnesses struct {
 	c         *Cluster
 	hasSingle bool
+	transfers *transfers
 	stop      func()
 
 	mu           sync.Mutex
@@ -37,7 +38,7 @@ type witnesses struct {
 }
 
 func (c *Cluster) startWitnesses(hasSingle bool) *witnesses {
-	w := &witnesses{c: c, hasSingle: hasSingle, stop: func() {}}
+	w := &witnesses{c: c, hasSingle: hasSingle, transfers: c.newTransfers(), stop: func() {}}
 	c.closers = append(c.closers, func() { w.stop() })
 	w.startOver()
 	return w
@@ -47,7 +48,11 @@ func (c *Cluster) startWitnesses(hasSingle bool) *witnesses {
 func (w *witnesses) startOver() {
 	w.stop()
 	c := w.c
+	w.transfers.stop()
 	c.CreateTopic(witnessTopic, c.Brokers())
+	reversed := c.Brokers()
+	slices.Reverse(reversed)
+	c.CreateTopic(transferTopic, c.Brokers(), reversed)
 	if w.hasSingle {
 		var replicas [][]int32
 		for _, id := range c.Brokers() {
@@ -69,6 +74,8 @@ func (w *witnesses) startOver() {
 func (w *witnesses) forgetRecords() {
 	w.stop()
 	w.acknowledged, w.kept, w.committed, w.keptCommit = nil, nil, 0, 0
+	w.transfers.start()
+	w.transfers.excuse(time.Time{})
 	ctx, cancel := context.WithCancel(context.Background())
 	var running sync.WaitGroup
 	w.stop = func() { cancel(); running.Wait() }
@@ -189,6 +196,7 @@ func (w *witnesses) verify() {
 		return nil
 	})
 	w.awaitProgress()
+	w.transfers.verify()
 	w.mustKeepAll()
 	client := c.newClient(kgo.ConsumeTopics(witnessTopic, singleTopic), kgo.FetchIsolationLevel(kgo.ReadCommitted()))
 	defer client.Close()

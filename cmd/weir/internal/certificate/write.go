@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"strings"
 
+	"weir/internal/sys/workdir"
 	"weir/internal/text/lazyregexp"
 )
 
@@ -32,7 +33,7 @@ func Write(dir string, hosts, users []string) ([]File, error) {
 		}
 	}
 	// The files contain this path, and clients read them from other folders.
-	dir, err := filepath.Abs(dir)
+	dir, err := workdir.Abs(dir)
 	if err != nil {
 		return nil, err
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/client"
+	"weir/internal/text/quantity"
 )
 
 // aclRow is an ACL, with the words that kafka-acls prints.
@@ -72,10 +73,10 @@ func (s *Session) ShowACLs(ctx context.Context, args []string, about Resources) 
 	if err != nil {
 		return err
 	}
-	title := s.Server + ": " + count(len(all), "ACL")
+	title := s.Server + ": " + quantity.Of(len(all), "ACL")
 	if name != "" {
 		all = slices.DeleteFunc(all, func(a aclRow) bool { return a.Principal != principal(name) })
-		title = fmt.Sprintf("%s: %s of %s", s.Server, count(len(all), "ACL"), principal(name))
+		title = fmt.Sprintf("%s: %s of %s", s.Server, quantity.Of(len(all), "ACL"), principal(name))
 	}
 	t := aclTable(title, all)
 	t.empty = "To add an ACL, run: " + s.commandLine("acls", "allow", cmp.Or(name, "alice"), "read", "--topic", "orders")

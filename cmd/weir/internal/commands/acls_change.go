@@ -10,6 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/client"
+	"weir/internal/text/quantity"
+	"weir/security/acl"
 )
 
 // Resources are what ACLs are about.
@@ -19,9 +21,6 @@ type Resources struct {
 	Cluster  bool
 	Prefixed bool // each name stands for all names that begin with it
 }
-
-// clusterName is the name of the only resource of its type.
-const clusterName = "kafka-cluster"
 
 // list returns the resources with a pattern for names that are no prefix.
 func (r Resources) list(pattern kmsg.ACLResourcePatternType) ([]client.ACLResource, error) {
@@ -45,7 +44,7 @@ func (r Resources) list(pattern kmsg.ACLResourcePatternType) ([]client.ACLResour
 		}
 	}
 	if r.Cluster {
-		name := clusterName
+		name := acl.ClusterName
 		all = append(all, client.ACLResource{Type: kmsg.ACLResourceTypeCluster, Name: &name,
 			Pattern: kmsg.ACLResourcePatternTypeLiteral})
 	}
@@ -135,13 +134,13 @@ func (s *Session) AddACLs(ctx context.Context, p Permission) error {
 		}
 		if err := s.CreateACLs(ctx, r, entries); err != nil {
 			return fmt.Errorf("cannot add the ACLs for %s %s, after %s added: %w", r.Type, *r.Name,
-				count(len(added), "ACL"), s.explainRefusal(err, "Alter"))
+				quantity.Of(len(added), "ACL"), s.explainRefusal(err, "Alter"))
 		}
 		for _, entry := range entries {
 			added = append(added, newACLRow(r, entry))
 		}
 	}
-	t := aclTable(fmt.Sprintf("%s: %s added", s.Server, count(len(added), "ACL")), added)
+	t := aclTable(fmt.Sprintf("%s: %s added", s.Server, quantity.Of(len(added), "ACL")), added)
 	t.values = map[string]any{"added": added}
 	return s.print(t)
 }
@@ -206,7 +205,7 @@ func (s *Session) DeleteACLs(ctx context.Context, p Permission) error {
 			}
 			if !s.DryRun {
 				if err := s.Client.DeleteACLs(ctx, a.Resource, []client.ACLEntry{a.Entry}); err != nil {
-					return fmt.Errorf("%s were deleted before a failure: %w", count(len(gone), "ACL"),
+					return fmt.Errorf("%s were deleted before a failure: %w", quantity.Of(len(gone), "ACL"),
 						s.explainRefusal(err, "Alter"))
 				}
 			}
@@ -217,7 +216,7 @@ func (s *Session) DeleteACLs(ctx context.Context, p Permission) error {
 		return fmt.Errorf("%s has no such ACL at %s: %s lists them", principal(p.User), s.Server, s.commandLine("acls", p.User))
 	}
 	sortACLs(gone)
-	t := aclTable(fmt.Sprintf("%s: %s %s", s.Server, count(len(gone), "ACL"), s.did("deleted")), gone)
+	t := aclTable(fmt.Sprintf("%s: %s %s", s.Server, quantity.Of(len(gone), "ACL"), s.did("deleted")), gone)
 	t.values = s.markDryRun(map[string]any{"deleted": gone})
 	return s.print(t)
 }

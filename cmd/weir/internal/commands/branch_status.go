@@ -14,6 +14,7 @@ import (
 
 	"weir/client"
 	"weir/config"
+	"weir/internal/text/quantity"
 	"weir/protocol"
 )
 
@@ -172,7 +173,7 @@ func (t *copiedTopic) measure(
 }
 
 func (s *Session) printBranchStatus(b branchStatus) error {
-	t := table{title: s.Server + ": " + count(len(b.Topics), "topic") + " from " + cmp.Or(b.Source, "another cluster"),
+	t := table{title: s.Server + ": " + quantity.Of(len(b.Topics), "topic") + " from " + cmp.Or(b.Source, "another cluster"),
 		columns: []string{"TOPIC", "STATE", "LAG", "PROBLEM"}, values: b,
 		bad: func(row []string) bool { return row[3] != "" }}
 	failed := 0
@@ -193,7 +194,7 @@ func (s *Session) printBranchStatus(b branchStatus) error {
 		return errors.Join(err, errors.New(escapeHidden(strings.Join(b.Problems, "; "))))
 	}
 	if failed > 0 {
-		return errors.Join(err, errors.New("there is a problem with "+count(failed, "topic")))
+		return errors.Join(err, errors.New("there is a problem with "+quantity.Of(failed, "topic")))
 	}
 	return err
 }

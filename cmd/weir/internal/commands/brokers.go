@@ -15,6 +15,7 @@ import (
 
 	"weir/client"
 	"weir/internal/report/status"
+	"weir/internal/text/quantity"
 )
 
 // brokerRow is a broker in the list. Numbers are nil if they are not known.
@@ -74,7 +75,7 @@ func (s *Session) ShowBrokers(ctx context.Context, args []string) error {
 		t.rows = append(t.rows, []string{strconv.Itoa(int(b.ID)), b.Address, b.Rack, b.Kafka, strconv.Itoa(b.Leads),
 			strconv.Itoa(b.Replicas), BytesText(b.Size), BytesText(b.Free), b.Problem})
 	}
-	t.title = s.Server + ": " + count(len(all), "broker")
+	t.title = s.Server + ": " + quantity.Of(len(all), "broker")
 	if down > 0 {
 		t.title += fmt.Sprintf(", %d offline", down)
 	}
@@ -96,7 +97,7 @@ func (s *Session) showBroker(all []brokerRow, name string) error {
 	t := table{columns: []string{"LOG DIRECTORY", "SIZE", "FREE", "PROBLEM"},
 		bad: func(row []string) bool { return row[3] != "" },
 		title: fmt.Sprintf("%s: broker %d at %s leads %s and has %s", s.Server, b.ID, b.Address,
-			count(b.Leads, "partition"), count(b.Replicas, "replica"))}
+			quantity.Of(b.Leads, "partition"), quantity.Of(b.Replicas, "replica"))}
 	if b.Partial {
 		t.title += ", not counting hidden topics"
 	}
@@ -248,17 +249,7 @@ func BytesText(n *int64) string {
 	if n == nil {
 		return "unknown"
 	}
-	amount := float64(*n)
-	for _, unit := range []string{"B", "kB", "MB", "GB", "TB"} {
-		if amount < 999.5 {
-			if unit == "B" || amount >= 99.95 {
-				return fmt.Sprintf("%.0f %s", amount, unit)
-			}
-			return fmt.Sprintf("%.1f %s", amount, unit)
-		}
-		amount /= 1000
-	}
-	return fmt.Sprintf("%.0f PB", amount)
+	return quantity.Bytes(*n, 3)
 }
 
 // BrokerIDs returns the ids of all brokers that begin with a prefix, for completion.

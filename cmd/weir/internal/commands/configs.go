@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/config"
+	"weir/internal/text/quantity"
 )
 
 // setting is a setting of a topic.
@@ -65,7 +66,7 @@ func (s *Session) Configs(ctx context.Context, topics []string, all bool) error 
 		return strings.Compare(a.Topic+"\x00"+a.Name, b.Topic+"\x00"+b.Name)
 	})
 	t := table{columns: []string{"TOPIC", "SETTING", "VALUE", "FROM"}, values: settings,
-		title: fmt.Sprintf("%s: %s of %s", s.Server, count(len(settings), "config"), count(len(topics), "topic"))}
+		title: fmt.Sprintf("%s: %s of %s", s.Server, quantity.Of(len(settings), "config"), quantity.Of(len(topics), "topic"))}
 	for _, c := range settings {
 		value, source := "", "topic"
 		if c.Value != nil {
@@ -124,7 +125,7 @@ func (s *Session) ChangeConfigs(ctx context.Context, topic string, changes []str
 // showChanges prints the changes of a dry run.
 func (s *Session) showChanges(topic string, changes []kadm.AlterConfig) error {
 	t := table{columns: []string{"TOPIC", "SETTING", "NEW VALUE"},
-		title: fmt.Sprintf("%s: %s of topic %s would be changed", s.Server, count(len(changes), "config"), topic)}
+		title: fmt.Sprintf("%s: %s of topic %s would be changed", s.Server, quantity.Of(len(changes), "config"), topic)}
 	var settings []setting
 	for _, c := range changes {
 		settings = append(settings, setting{Topic: topic, Name: c.Name, Value: c.Value, Default: c.Value == nil})

@@ -13,6 +13,7 @@ import (
 
 	"weir/client"
 	"weir/client/jsonline"
+	"weir/internal/text/quantity"
 	"weir/schema/records"
 	"weir/schema/serializer"
 )
@@ -58,9 +59,9 @@ func Consume(ctx context.Context, o Options, s Streams, what Reading) error {
 	if what.Timeout == 0 || !errors.Is(err, context.DeadlineExceeded) || ctx.Err() == nil {
 		return err
 	}
-	progress := count(r.formatted, "record")
+	progress := quantity.Of(r.formatted, "record")
 	if what.Count != nil {
-		progress = fmt.Sprintf("%d of %s", r.formatted, count(*what.Count, "record"))
+		progress = fmt.Sprintf("%d of %s", r.formatted, quantity.Of(*what.Count, "record"))
 	}
 	text := fmt.Sprintf("--timeout %v has expired after %s, so the output is incomplete", what.Timeout, progress)
 	if errors.Is(err, client.ErrCaughtUp) || err.Error() == ctx.Err().Error() {
@@ -132,7 +133,7 @@ func (r *reader) run(ctx context.Context, o Options, s Streams) error {
 	r.warnHeldBack()
 	if r.untested > 0 {
 		err = errors.Join(err, fmt.Errorf("--where omitted %s that could not be decoded, so the output may be incomplete",
-			count(r.untested, "record")))
+			quantity.Of(r.untested, "record")))
 	}
 	if err = errors.Join(r.unread, err); err == nil && (what.Timeout == 0 || r.isCut) {
 		err = ctx.Err()
@@ -150,9 +151,9 @@ func (r *reader) run(ctx context.Context, o Options, s Streams) error {
 			notes = fmt.Sprintf(", %d scanned", r.records)
 		}
 		if r.aborted > 0 {
-			notes += ", " + count(r.aborted, "aborted record") + " skipped"
+			notes += ", " + quantity.Of(r.aborted, "aborted record") + " skipped"
 		}
-		fmt.Fprintf(s.Err, "%s: %s of %s%s%s\n", c.Server, count(r.formatted, "record"), topics, notes,
+		fmt.Fprintf(s.Err, "%s: %s of %s%s%s\n", c.Server, quantity.Of(r.formatted, "record"), topics, notes,
 			r.notDecoded())
 	}
 	return c.explainOffline(ctx, err)

@@ -10,6 +10,7 @@ import (
 
 	"weir/client"
 	"weir/internal/sys/steady"
+	"weir/internal/text/quantity"
 )
 
 // isolation returns the isolation.level of the client's file. Unlike in Kafka's consumer, the
@@ -95,7 +96,7 @@ func (r *reader) planTopic(
 		if held := max(first, end); held < b.End {
 			r.held = append(r.held, fmt.Sprintf("partition %d of topic %s: an open transaction at offset %d holds "+
 				"back up to %s; isolation.level=read_uncommitted in the --command-config file reads them",
-				p, topic.Topic, b.Stable, count(b.End-held, "record")))
+				p, topic.Topic, b.Stable, quantity.Of(b.End-held, "record")))
 		}
 	}
 	return client.TopicRanges{Reader: reader, Ranges: ranges}

@@ -9,6 +9,7 @@ import (
 	"weir/client"
 	"weir/internal/report/findings"
 	"weir/internal/text/cmdline"
+	"weir/internal/text/quantity"
 )
 
 // FormatFindings returns a paragraph for each finding, after an empty line. Any text can come from
@@ -42,10 +43,10 @@ func (s *Session) addFindings(
 	found, facts := findings.Split(selected(report))
 	values["findings"], values["facts"] = found, facts
 	if len(found) > 0 {
-		t.footer = "\n" + count(len(found), "finding") + "\n" + FormatFindings(found, s.cluster())
+		t.footer = "\n" + quantity.Of(len(found), "finding") + "\n" + FormatFindings(found, s.cluster())
 	}
 	if len(facts) > 0 {
-		t.footer += "\n" + count(len(facts), "fact") + " about the present state\n" + FormatFindings(facts, s.cluster())
+		t.footer += "\n" + quantity.Of(len(facts), "fact") + " about the present state\n" + FormatFindings(facts, s.cluster())
 	}
 	return facts
 }

@@ -6,11 +6,12 @@ import (
 
 	"weir/client"
 	"weir/internal/report/grouphistory"
+	"weir/internal/text/quantity"
 )
 
 // rebalanceTable lists the rebalances of a group.
 func rebalanceTable(list []grouphistory.Rebalance) *table {
-	t := &table{title: count(len(list), "recent rebalance"),
+	t := &table{title: quantity.Of(len(list), "recent rebalance"),
 		columns: []string{"BEGAN", "DURATION", "CLIENT", "WAITED FOR", "CAUSE"}}
 	name := func(m grouphistory.Member) string {
 		if m.ID == "" {
@@ -27,7 +28,7 @@ func rebalanceTable(list []grouphistory.Rebalance) *table {
 			cause += fmt.Sprintf(": %q", r.Reason)
 		}
 		if r.Further > 0 {
-			cause += ", and " + count(r.Further, "further change")
+			cause += ", and " + quantity.Of(r.Further, "further change")
 		}
 		t.rows = append(t.rows, []string{r.Began.Local().Format(time.DateTime), duration, name(r.Member),
 			name(r.WaitedFor), cause + escapeHidden(r.Details())})

@@ -16,6 +16,7 @@ import (
 	"weir/client"
 	"weir/internal/report/findings"
 	"weir/internal/report/grouphistory"
+	"weir/internal/text/quantity"
 )
 
 // groupRow is a group in the list.
@@ -64,7 +65,7 @@ func (s *Session) Groups(ctx context.Context) error {
 	}
 	rows := []groupRow{}
 	var unread error
-	t := table{title: s.Server + ": " + count(len(groups), "group"), columns: []string{"GROUP", "STATE", "LAG"}}
+	t := table{title: s.Server + ": " + quantity.Of(len(groups), "group"), columns: []string{"GROUP", "STATE", "LAG"}}
 	for i, g := range groups {
 		groupLag := &lags[i]
 		r := groupRow{Name: g.ID, State: g.State, Lag: groupLag.Sum(), Problem: groupLag.Problem(g.ID, report)}
@@ -90,7 +91,7 @@ func (s *Session) Groups(ctx context.Context) error {
 	err = errors.Join(s.print(t), unread)
 	if len(offline) > 0 {
 		err = errors.Join(err, fmt.Errorf("the list is incomplete: the groups in %s of __consumer_offsets are "+
-			"missing, because they are offline and have %w", count(len(offline), "partition"), client.ErrNoLeader))
+			"missing, because they are offline and have %w", quantity.Of(len(offline), "partition"), client.ErrNoLeader))
 	} else if err == nil && slices.ContainsFunc(lags, func(l client.GroupLag) bool { return l.Unknown > 0 }) {
 		s.warnOffline(ctx)
 	}
@@ -136,7 +137,7 @@ func (s *Session) Group(ctx context.Context, name string) error {
 	}
 	t := table{columns: []string{"TOPIC", "PARTITION", "COMMITTED", "END", "LAG"},
 		title: fmt.Sprintf("%s: group %s, state %s, %s",
-			s.Server, name, group.State, count(len(l.Partitions), "partition"))}
+			s.Server, name, group.State, quantity.Of(len(l.Partitions), "partition"))}
 	if l.Unknown > 0 {
 		defer s.warnOffline(ctx)
 	}
@@ -193,7 +194,7 @@ func (s *Session) Group(ctx context.Context, name string) error {
 }
 
 func memberTable(members []client.GroupMember) (table, []memberRow) {
-	t := table{title: count(len(members), "member"), columns: []string{"MEMBER", "CLIENT", "HOST", "ASSIGNED"}}
+	t := table{title: quantity.Of(len(members), "member"), columns: []string{"MEMBER", "CLIENT", "HOST", "ASSIGNED"}}
 	rows := []memberRow{}
 	slices.SortFunc(members, func(a, b client.GroupMember) int { return strings.Compare(a.ID, b.ID) })
 	for _, m := range members {
@@ -259,7 +260,7 @@ func (s *Session) DeleteGroupOffsets(ctx context.Context, names []string, topic 
 				continue
 			}
 			failed = append(failed, s.done(s.markDryRun(map[string]any{"group": name, "topic": topic, "partitions": n}),
-				"%s: %s of group %s for topic %s %s", s.Server, count(n, "offset"), name, topic, s.did("deleted")))
+				"%s: %s of group %s for topic %s %s", s.Server, quantity.Of(n, "offset"), name, topic, s.did("deleted")))
 		}
 		return errors.Join(failed...)
 	})

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"weir/client"
+	"weir/internal/text/quantity"
 )
 
 // Offsets with a meaning, as in Kafka's protocol.
@@ -50,7 +51,7 @@ func (s *Session) partitionsOf(
 	for _, p := range chosen {
 		if _, ok := t.Partitions[p]; !ok {
 			missing = append(missing, fmt.Errorf("topic %s has no partition %d: it has %s, numbered from 0", topic, p,
-				count(len(t.Partitions), "partition")))
+				quantity.Of(len(t.Partitions), "partition")))
 		}
 	}
 	if len(chosen) > 0 {

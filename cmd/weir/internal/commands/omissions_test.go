@@ -127,10 +127,10 @@ func TestProduceJSON(t *testing.T) {
 		records, _ := sh.consume(Reading{Topic: topic})
 		sh.want(records, c.records)
 	}
-	sh.produce("\ufeffZ\xfcrich\n\n[1]", Writing{Topic: "plain"})
+	sh.produce("Z\xfcrich\n\n[1]", Writing{Topic: "plain"})
 	sh.want(sh.run("", func(ctx context.Context, o Options, s Streams) error {
 		return Consume(ctx, o, s, Reading{Topic: "plain"})
-	}), "\ufeffZ\xfcrich\n\n[1]\n")
+	}), "Z\xfcrich\n\n[1]\n")
 
 	const placed = `{"key":"k","value":"a","partition":0}` + "\n" + `{"key":"k","value":"b","partition":1}` + "\n"
 	sh.create("kept", 2)

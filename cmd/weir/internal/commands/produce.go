@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"runtime"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -18,6 +19,7 @@ import (
 	"weir/client/jsonline"
 	producing "weir/client/producer"
 	"weir/internal/report/partitioner"
+	"weir/internal/text/quantity"
 	"weir/schema/records"
 )
 
@@ -104,6 +106,10 @@ func ProduceLines(ctx context.Context, o Options, s Streams, what Writing) error
 	}
 	if !what.UseSchemas {
 		p.needsSchema = c.topicSchemas(ctx, what.Topic, what.Schemas)
+	}
+	endOfInput := "Ctrl-D"
+	if runtime.GOOS == "windows" {
+		endOfInput = "Ctrl-Z and Enter"
 	}
 	switch {
 	case !Terminal(s.In), what.Tombstone && what.Key != nil:
@@ -223,7 +229,7 @@ func (p *producer) result(err error) error {
 	p.lock.Lock()
 	defer p.lock.Unlock()
 	p.stopped = true
-	written := count(p.outcome.Acknowledged, "record") + " written to topic " + p.what.Topic
+	written := quantity.Of(p.outcome.Acknowledged, "record") + " written to topic " + p.what.Topic
 	if _, cause := p.outcome.Failure(); cause != nil {
 		if producing.IsTooLarge(cause) {
 			cause = p.explainSize()
@@ -340,7 +346,7 @@ func (p *producer) place(ctx context.Context, n *numbered) error {
 	}
 	if id := n.record.Partition; n.placed && (id < 0 || int(id) >= p.partitions) {
 		return fmt.Errorf("topic %s has no partition %d: it has %s; add partitions, or omit %s",
-			p.what.Topic, id, count(p.partitions, "partition"), flag)
+			p.what.Topic, id, quantity.Of(p.partitions, "partition"), flag)
 	}
 	if !n.placed && n.record.Key != nil && !p.isSampled {
 		p.choosePartitioner(context.WithoutCancel(ctx)) // the line is sent even after an interrupt

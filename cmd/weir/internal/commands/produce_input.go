@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"weir/client/jsonline"
+	"weir/internal/text/textfile"
 	"weir/schema/recordjson"
 	"weir/schema/records"
 	"weir/schema/serde"
@@ -23,11 +24,15 @@ import (
 // maxLine limits the memory for a line or an element of an array. It fits maxRecord in Base64.
 const maxLine = 128 << 20
 
+// inputSize is the buffer for the input of Produce.
+const inputSize = 256 << 10
+
 // input splits the standard input of a producer into records.
 type input struct {
 	*bufio.Scanner
 	*producer
 	splitter  recordjson.Splitter // of plain lines, it has only the position
+	lines     *textfile.Reader    // nil unless the input is plain lines
 	isJSON    bool
 	separator []byte // of keys
 	block     []byte // clone appends to it
@@ -42,9 +47,10 @@ func (p *producer) newInput(ctx context.Context) *input {
 		in.Scanner = bufio.NewScanner(p.In)
 		in.Split(splitWhole)
 	case p.JSON || w.UseSchemas && !w.Keys && !w.Tombstone:
-		source, isValue := p.In, !p.JSON && (w.ValueFile != "" || p.parser.MayTakeArray(ctx, w.Topic))
+		var source io.Reader = textfile.NewReader(p.In)
+		isValue := !p.JSON && (w.ValueFile != "" || p.parser.MayTakeArray(ctx, w.Topic))
 		if !p.JSON && !isValue {
-			source, isValue = p.peekArray(ctx)
+			source, isValue = p.peekArray(ctx, source)
 		}
 		if in.isJSON = true; isValue {
 			in.splitter.Layout = recordjson.Lines // an array is one value
@@ -56,11 +62,8 @@ func (p *producer) newInput(ctx context.Context) *input {
 			in.Split(in.splitOneValue)
 		}
 	default:
-		lines, isWide := readLines(p.In)
-		if isWide {
-			p.warnf("the input is UTF-16, as PowerShell writes it; the records are converted to UTF-8")
-		}
-		in.Scanner = bufio.NewScanner(lines)
+		in.lines = textfile.NewLineReader(p.In)
+		in.Scanner = bufio.NewScanner(in.lines)
 	}
 	in.Buffer(make([]byte, inputSize), maxLine)
 	p.parser.Warn = func(kind, text string) {
@@ -74,16 +77,16 @@ func (p *producer) newInput(ctx context.Context) *input {
 
 // peekArray reports whether the input begins with an array that fits the schema, which MayTakeArray can
 // miss: a JSON Schema may accept only some arrays. It returns the whole input.
-func (p *producer) peekArray(ctx context.Context) (all io.Reader, fits bool) {
+func (p *producer) peekArray(ctx context.Context, in io.Reader) (all io.Reader, fits bool) {
 	var seen bytes.Buffer
 	var first json.RawMessage
-	err := json.NewDecoder(io.TeeReader(io.LimitReader(p.In, maxBatch), &seen)).Decode(&first)
+	err := json.NewDecoder(io.TeeReader(io.LimitReader(in, maxBatch), &seen)).Decode(&first)
 	if seen.Len() < maxBatch && (errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF)) {
 		return &seen, false // a terminal reports its end only once
 	}
 	fits = err == nil && first[0] == '[' &&
 		p.parser.EncodeText(ctx, &kgo.Record{Topic: p.what.Topic, Value: first}, records.Value) == nil
-	return io.MultiReader(&seen, p.In), fits
+	return io.MultiReader(&seen, in), fits
 }
 
 // splitWhole is a bufio.SplitFunc for which all input is one token, even if it is empty.
@@ -124,7 +127,7 @@ func (in *input) warnIfPlain(r *kgo.Record) {
 }
 
 func isOpeningLine(line []byte) bool {
-	text := string(bytes.Trim(line, " \t\ufeff"))
+	text := string(bytes.Trim(line, " \t"))
 	return text == "{" || text == "[" || text == "[{"
 }
 
@@ -147,8 +150,13 @@ func (in *input) parse(ctx context.Context, n *numbered) error {
 		in.splitter.At.Line++
 	}
 	n.line = in.position().Line
-	if err := in.Scanner.Err(); err != nil { // Scan returns the part of a line before a read error
+	if err := in.Scanner.Err(); isInvalidText(err) { // Scan returns the part of a line before an error
+		return in.advise(err)
+	} else if err != nil {
 		return fmt.Errorf("cannot read the input: %w", err)
+	}
+	if n.line == 1 && in.lines != nil && in.lines.Mark.IsUTF16() {
+		in.warnf("the input is UTF-16, as PowerShell writes it; the records are converted to UTF-8")
 	}
 	r := &n.record
 	r.Topic = in.what.Topic
@@ -204,6 +212,8 @@ func (in *input) clone(line []byte) []byte {
 // advise adds the command line that the user probably needs.
 func (in *input) advise(err error) error {
 	switch {
+	case in.lines != nil && isInvalidText(err):
+		return fmt.Errorf("%w. For a binary value that begins like a byte-order mark, use --value-file", err)
 	case errors.Is(err, recordjson.ErrNotRecord), errors.Is(err, recordjson.ErrNoValue):
 		return fmt.Errorf("%w. To produce each line as a value, omit --json: %s", err, in.commandLine("produce", in.what.Topic))
 	case errors.Is(err, records.ErrNoFile):
@@ -228,6 +238,14 @@ func (in *input) failure() error {
 	case errors.Is(err, bufio.ErrTooLong):
 		return fmt.Errorf("line %d: the record is too large: it exceeds %d MiB", at.Line, maxLine>>20)
 	}
+	if in.isJSON && isInvalidText(err) {
+		at.Line = in.splitter.Newlines + 1 // the splitter has consumed all text before it
+	}
 	at.Line = max(at.Line, 1)
-	return fmt.Errorf("%s: %w", at, err)
+	return fmt.Errorf("%s: %w", at, in.advise(err))
+}
+
+func isInvalidText(err error) bool {
+	_, ok := errors.AsType[textfile.InvalidError](err)
+	return ok
 }

@@ -8,6 +8,7 @@ import (
 
 	"weir/client/rebalance"
 	"weir/internal/report/balance"
+	"weir/internal/text/quantity"
 )
 
 // Balance moves replicas until the cluster is balanced. throttle is in bytes per second, or 0.
@@ -65,7 +66,7 @@ func (s *Session) SetReplicas(ctx context.Context, replicas int, names []string,
 			s.warn("topic %s keeps its replicas, because its replication factor grows with the cluster", t.Topic)
 		}
 	}
-	return s.reachGoal(ctx, layout, goal, throttle, "the topics have "+count(replicas, "replica"))
+	return s.reachGoal(ctx, layout, goal, throttle, "the topics have "+quantity.Of(replicas, "replica"))
 }
 
 // readLayout reads the cluster before a change, and says what the plan cannot know.
@@ -85,7 +86,7 @@ func (s *Session) readLayout(ctx context.Context) (*rebalance.Layout, error) {
 	}
 	partial := layout.State.CompleteView(ctx)
 	if n := layout.HiddenReplicas(); n > 0 {
-		s.warn("the plan omits %s of topics that the user is not authorized to describe", count(n, "replica"))
+		s.warn("the plan omits %s of topics that the user is not authorized to describe", quantity.Of(n, "replica"))
 	} else if partial {
 		s.warn("the plan omits any topics that the user is not authorized to describe")
 	}

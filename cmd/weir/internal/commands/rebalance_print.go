@@ -9,6 +9,7 @@ import (
 	"weir/client"
 	"weir/client/rebalance"
 	"weir/internal/report/balance"
+	"weir/internal/text/quantity"
 )
 
 // moveReport is the result of a command that moves replicas.
@@ -99,16 +100,16 @@ func (r *moveReport) summary(reached string) string {
 	}
 	var parts []string
 	if r.Drained != nil {
-		parts = append(parts, count(*r.Drained, "replica")+" moved")
+		parts = append(parts, quantity.Of(*r.Drained, "replica")+" moved")
 	}
 	if len(r.Moves) > 0 {
-		parts = append(parts, fmt.Sprintf("%s %s (%s to copy)", count(len(r.Moves), "partition"), moved, BytesText(&r.Bytes)))
+		parts = append(parts, fmt.Sprintf("%s %s (%s to copy)", quantity.Of(len(r.Moves), "partition"), moved, BytesText(&r.Bytes)))
 	}
 	if r.Elections > 0 {
-		parts = append(parts, count(r.Elections, "preferred leader")+" "+elected)
+		parts = append(parts, quantity.Of(r.Elections, "preferred leader")+" "+elected)
 	}
 	if r.Running > 0 {
-		parts = append(parts, count(r.Running, "running reassignment")+" skipped")
+		parts = append(parts, quantity.Of(r.Running, "running reassignment")+" skipped")
 	}
 	switch {
 	case len(parts) == 0 && r.Complete && r.Broker == nil:
@@ -210,7 +211,7 @@ func (m *moveProgress) show(p rebalance.Progress) {
 		m.warnOnce("outrun", "replication is not catching up with the producers; raise cluster.balance.rate "+
 			"or --throttle")
 	}
-	line := fmt.Sprintf("%d of %s moved, %s left", p.Done, count(p.Done+p.Left, "partition"), BytesText(&p.BytesLeft))
+	line := fmt.Sprintf("%d of %s moved, %s left", p.Done, quantity.Of(p.Done+p.Left, "partition"), BytesText(&p.BytesLeft))
 	if p.Rate > 0 {
 		line += fmt.Sprintf(", %s/s, about %v", BytesText(&p.Rate), p.TimeLeft())
 	}

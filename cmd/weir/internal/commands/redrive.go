@@ -9,6 +9,7 @@ import (
 	"strconv"
 
 	"weir/client/redrive"
+	"weir/internal/text/quantity"
 )
 
 // maxFailureRows limits the failures in the JSON output. Standard error has all.
@@ -79,7 +80,7 @@ func (s *Session) RedriveWith(ctx context.Context, source, to string, filter Fil
 	if err != nil {
 		t.footer += fmt.Sprintf("Stopped after %d of %d offsets.%s\n", r.Done, r.Total, next)
 	} else if r.Failed > 0 {
-		err = fmt.Errorf("%s cannot be returned to the destination topic: fix the cause and %s", count(r.Failed, "record"), retry)
+		err = fmt.Errorf("%s cannot be returned to the destination topic: fix the cause and %s", quantity.Of(r.Failed, "record"), retry)
 	}
 	return errors.Join(err, s.print(t))
 }
@@ -90,13 +91,13 @@ func (s *Session) redriveTable(source string, r redrive.Result) table {
 		total += r.Returned[topic]
 		t.rows = append(t.rows, []string{topic, strconv.FormatInt(r.Returned[topic], 10)})
 	}
-	t.title = fmt.Sprintf("%s: %s of topic %s %s", s.Server, count(total, "record"), source, s.did("returned"))
+	t.title = fmt.Sprintf("%s: %s of topic %s %s", s.Server, quantity.Of(total, "record"), source, s.did("returned"))
 	if r.Filtered > 0 {
 		t.title += fmt.Sprintf(", %d did not match", r.Filtered)
 	}
 	t.footer = fmt.Sprintf("\nProgress is kept in group %s.\n", r.Group)
 	if r.Earlier > 0 {
-		t.footer += fmt.Sprintf("Earlier runs handled %s; --again repeats their records.\n", count(r.Earlier, "offset"))
+		t.footer += fmt.Sprintf("Earlier runs handled %s; --again repeats their records.\n", quantity.Of(r.Earlier, "offset"))
 	}
 	return t
 }

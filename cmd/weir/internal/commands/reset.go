@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/client"
+	"weir/internal/text/quantity"
 )
 
 // Reset says where a group goes on reading. One of To, Since and By is set.
@@ -130,12 +131,12 @@ func (s *Session) changeOffsets(ctx context.Context, group client.Group, r Reset
 	if group.ID == "" {
 		name = "new " + name
 	}
-	t.title = fmt.Sprintf("%s: %s, %s to change", s.Server, name, count(len(offsets), "offset"))
+	t.title = fmt.Sprintf("%s: %s, %s to change", s.Server, name, quantity.Of(len(offsets), "offset"))
 	if s.DryRun {
 		if err := s.checkReset(ctx, group, r); err != nil {
 			return fmt.Errorf("group %s at %s would not be changed: %w", r.Group, s.Server, s.deniedReset(err, r))
 		}
-		t.title = fmt.Sprintf("%s: %s, %s would be changed", s.Server, name, count(len(offsets), "offset"))
+		t.title = fmt.Sprintf("%s: %s, %s would be changed", s.Server, name, quantity.Of(len(offsets), "offset"))
 		t.values = s.markDryRun(map[string]any{"name": r.Group, "changed": false, "partitions": changes})
 		return s.print(t)
 	}

@@ -9,6 +9,8 @@ import (
 	"strings"
 
 	"golang.org/x/term"
+
+	"weir/internal/text/textfile"
 )
 
 // Secret says where a new password comes from. Without fields, the user types it, or it is the
@@ -30,13 +32,13 @@ func (p Secret) read(ctx context.Context, s Streams, user string) (string, error
 		if err != nil {
 			return "", err
 		}
-		return onlyLine(string(data), p.File)
+		return onlyLine(data, p.File)
 	case !Terminal(s.In):
 		data, err := io.ReadAll(io.LimitReader(s.In, 1<<20))
 		if err != nil {
 			return "", err
 		}
-		return onlyLine(string(data), "standard input")
+		return onlyLine(data, "standard input")
 	}
 	first, err := askSecret(ctx, s, fmt.Sprintf("Password for %s: ", user))
 	if err != nil {
@@ -52,7 +54,11 @@ func (p Secret) read(ctx context.Context, s Streams, user string) (string, error
 }
 
 // onlyLine returns a text without the end of its only line.
-func onlyLine(text, source string) (string, error) {
+func onlyLine(data []byte, source string) (string, error) {
+	text, err := textfile.Secret(data)
+	if err != nil {
+		return "", fmt.Errorf("cannot read the password in %s: %w", source, err)
+	}
 	line := strings.TrimSuffix(strings.TrimSuffix(text, "\n"), "\r")
 	switch {
 	case line == "":

@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"weir/internal/text/cmdline"
+	"weir/internal/text/quantity"
 	"weir/schema/remote"
 )
 
@@ -77,7 +78,7 @@ func (s *Subjects) Show(ctx context.Context, args []string, version string) erro
 	}
 	slices.SortFunc(all, func(a, b remote.Version) int { return strings.Compare(a.Subject, b.Subject) })
 	rows := []subjectRow{}
-	t := table{title: count(len(all), "subject"), columns: []string{"SUBJECT", "VERSION", "ID", "TYPE"}}
+	t := table{title: quantity.Of(len(all), "subject"), columns: []string{"SUBJECT", "VERSION", "ID", "TYPE"}}
 	for _, v := range all {
 		rows = append(rows, subjectRow{v.Subject, v.Number, v.ID, v.Format()})
 		t.rows = append(t.rows, []string{v.Subject, fmt.Sprint(v.Number), fmt.Sprint(v.ID), v.Format()})

@@ -11,6 +11,7 @@ import (
 	"strconv"
 	"strings"
 
+	"weir/internal/text/quantity"
 	"weir/schema"
 	"weir/schema/protobuf"
 	"weir/schema/remote"
@@ -237,7 +238,7 @@ func (s *Subjects) Delete(ctx context.Context, d Deletion) error {
 		effect = " permanently; records that need only these versions can no longer be decoded"
 	}
 	if number == 0 && !isUnlisted {
-		what += " with " + count(len(numbers), "version")
+		what += " with " + quantity.Of(len(numbers), "version")
 	}
 	return s.output.done(s.output.markDryRun(map[string]any{"deleted": d.Subject, "versions": numbers, "permanent": d.Permanent}),
 		"%s %s%s", what, s.output.did("deleted"), effect)

@@ -15,6 +15,7 @@ import (
 
 	"weir/client"
 	"weir/internal/report/findings"
+	"weir/internal/text/quantity"
 )
 
 // topicRow is a topic in the list. Records counts offsets: compaction and transactions leave fewer
@@ -87,9 +88,9 @@ func (s *Session) Topics(ctx context.Context) error {
 			}
 		}
 		if unknown > 0 {
-			r.Problem = cmp.Or(r.Problem, count(unknown, "partition")+" with unknown offsets")
+			r.Problem = cmp.Or(r.Problem, quantity.Of(unknown, "partition")+" with unknown offsets")
 			s.warn("RECORDS of topic %s omits %s whose leader is offline or unreachable", t.Topic,
-				count(unknown, "partition"))
+				quantity.Of(unknown, "partition"))
 		}
 		if o, ok := older[t.Topic]; ok {
 			r.Older = &o
@@ -99,7 +100,7 @@ func (s *Session) Topics(ctx context.Context) error {
 	if client.HasOffline(topics.Sorted()...) {
 		defer s.warnOffline(ctx)
 	}
-	t := table{title: s.Server + ": " + count(len(rows), "topic"), columns: []string{"TOPIC", "PARTITIONS", "REPLICAS",
+	t := table{title: s.Server + ": " + quantity.Of(len(rows), "topic"), columns: []string{"TOPIC", "PARTITIONS", "REPLICAS",
 		"RECORDS", "PROBLEM"},
 		values: rows, bad: func(row []string) bool { return row[4] != "" }}
 	if len(older) > 0 {
@@ -134,13 +135,6 @@ func offsetText(offset int64) string {
 	return strconv.FormatInt(offset, 10)
 }
 
-func count[T int | int64](n T, what string) string {
-	if n != 1 {
-		what += "s"
-	}
-	return fmt.Sprint(n, " ", what)
-}
-
 // partitionRow is a partition of a topic.
 type partitionRow struct {
 	Partition int32   `json:"partition"`
@@ -166,7 +160,7 @@ func (s *Session) Topic(ctx context.Context, name string) error {
 	}
 	rows := []partitionRow{}
 	t := table{columns: []string{"PARTITION", "LEADER", "REPLICAS", "IN SYNC", "FIRST OFFSET", "NEXT OFFSET"},
-		title: fmt.Sprintf("%s: topic %s, %s", s.Server, name, count(len(topic.Partitions), "partition"))}
+		title: fmt.Sprintf("%s: topic %s, %s", s.Server, name, quantity.Of(len(topic.Partitions), "partition"))}
 	for _, p := range topic.Partitions.Sorted() {
 		first := known(starts, name, p.Partition)
 		next := known(ends, name, p.Partition)

@@ -11,6 +11,7 @@ import (
 
 	"weir/client"
 	"weir/config"
+	"weir/internal/text/quantity"
 )
 
 // NewTopic describes a topic to create. It gets what another topic has, except for the fields that
@@ -52,7 +53,7 @@ func (s *Session) CreateTopic(ctx context.Context, t NewTopic) error {
 			s.whyNotCreated(ctx, t, err, r.ErrMessage))
 	}
 	return s.done(s.markDryRun(map[string]any{"created": t.Name, "partitions": r.NumPartitions}),
-		"%s: topic %s %s with %s", s.Server, t.Name, s.did("created"), count(int(r.NumPartitions), "partition"))
+		"%s: topic %s %s with %s", s.Server, t.Name, s.did("created"), quantity.Of(int(r.NumPartitions), "partition"))
 }
 
 // whyNotCreated returns the broker's reason for rejecting a topic, or advice if the cluster has too
@@ -62,7 +63,7 @@ func (s *Session) whyNotCreated(ctx context.Context, t NewTopic, err error, mess
 		brokers, failed := s.admin.ListBrokers(ctx)
 		if n := len(brokers); failed == nil && n > 0 && n < int(t.Replicas) {
 			return fmt.Errorf("replication factor %d is larger than the %s; use --replicas %d", t.Replicas,
-				count(n, "available broker"), n)
+				quantity.Of(n, "available broker"), n)
 		}
 	}
 	return plain(reason(err, message))
@@ -108,7 +109,7 @@ func (s *Session) AddPartitions(ctx context.Context, name string, total int) err
 	before := len(t.Partitions)
 	if total < before {
 		return fmt.Errorf("topic %s at %s has %s: partitions can only be added", name, s.Server,
-			count(before, "partition"))
+			quantity.Of(before, "partition"))
 	}
 	if total > before {
 		results, err := s.admin.UpdatePartitions(ctx, total, name)
@@ -121,5 +122,5 @@ func (s *Session) AddPartitions(ctx context.Context, name string, total int) err
 		}
 	}
 	return s.done(map[string]any{"changed": name, "partitions": total, "added": total - before},
-		"%s: topic %s has %s, %d of them new", s.Server, name, count(total, "partition"), total-before)
+		"%s: topic %s has %s, %d of them new", s.Server, name, quantity.Of(total, "partition"), total-before)
 }

@@ -17,6 +17,7 @@ import (
 
 	"weir/client"
 	"weir/config"
+	"weir/internal/text/quantity"
 )
 
 // DeleteTopics deletes topics, and prints the number of records in each topic. With DryRun, it only
@@ -152,7 +153,7 @@ func (s *Session) showDeletion(topic string, records map[string]int64) error {
 	text := "an unknown number of records"
 	if n, ok := records[topic]; ok {
 		values["records"] = n
-		text = count(n, "record")
+		text = quantity.Of(n, "record")
 	}
 	return s.done(s.markDryRun(values), "%s: topic %s %s with %s", s.Server, topic, s.did("deleted"), text)
 }
@@ -263,7 +264,7 @@ func (s *Session) trim(ctx context.Context, topic string, chosen []int32, limit 
 				strconv.FormatInt(row.First, 10)})
 		}
 	}
-	t.title = fmt.Sprintf("%s: %s of topic %s %s", s.Server, count(deleted, "record"), topic, s.did("deleted"))
+	t.title = fmt.Sprintf("%s: %s of topic %s %s", s.Server, quantity.Of(deleted, "record"), topic, s.did("deleted"))
 	t.values = s.markDryRun(map[string]any{"name": topic, "deleted": deleted, "partitions": rows})
 	if len(rows) > 0 {
 		if err := s.print(t); err != nil {

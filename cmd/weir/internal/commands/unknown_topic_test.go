@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"weir/broker/brokertest"
-	"weir/client"
 )
 
 // The first record creates a topic, and a user who has mistyped the name reads that.
@@ -48,16 +47,5 @@ func TestProduceCreatesNoTopic(t *testing.T) {
 		false)
 	if err == nil || !strings.Contains(err.Error(), "weir topics create t -b "+server+" creates it") {
 		t.Errorf("got the error %v", err)
-	}
-}
-
-func TestCountEdits(t *testing.T) {
-	for _, c := range []struct {
-		a, b string
-		want int
-	}{{"orders", "orders", 0}, {"ordres", "orders", 2}, {"order", "orders", 1}, {"", "ab", 2}, {"abc", "xbcd", 2}} {
-		if got := client.EditDistance(c.a, c.b, 10); got != c.want {
-			t.Errorf("%q and %q: %d edits, want %d", c.a, c.b, got, c.want)
-		}
 	}
 }

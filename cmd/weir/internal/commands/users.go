@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"weir/client"
+	"weir/internal/text/quantity"
 )
 
 // userRow is a user in the list.
@@ -30,7 +31,7 @@ func (s *Session) ShowUsers(ctx context.Context, args []string) error {
 	if name != "" {
 		return s.showUser(ctx, all, name)
 	}
-	t := table{title: s.Server + ": " + count(len(all), "user") + " with a password", values: all,
+	t := table{title: s.Server + ": " + quantity.Of(len(all), "user") + " with a password", values: all,
 		columns: []string{"USER", "LOGS IN WITH"}, empty: "To add a user, run: " + s.commandLine("users", "add", "alice")}
 	if slices.ContainsFunc(all, func(u userRow) bool { return u.Brokers }) {
 		t.columns = append(t.columns, "NOTE")
@@ -92,7 +93,7 @@ func (s *Session) showUser(ctx context.Context, all []userRow, name string) erro
 		login = "authenticates with " + strings.Join(found.Mechanisms, ", ")
 		values["mechanisms"] = found.Mechanisms
 	}
-	t := aclTable(fmt.Sprintf("%s: user %s, %s, %s", s.Server, name, login, count(len(acls), "ACL")), acls)
+	t := aclTable(fmt.Sprintf("%s: user %s, %s, %s", s.Server, name, login, quantity.Of(len(acls), "ACL")), acls)
 	t.values = values
 	t.empty = "To grant the user a permission, run: " + s.commandLine("acls", "allow", name, "read", "--topic", "orders")
 	if unchecked {

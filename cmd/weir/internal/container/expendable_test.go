@@ -28,6 +28,9 @@ func TestExpendableDirectories(t *testing.T) {
 	for name, source := range map[string]string{
 		"anonymous": "/var/lib/docker/volumes/" + strings.Repeat("a1", 32) + "/_data rw - ext4", "named": "/var/lib/docker/volumes/kafka/_data rw - ext4",
 		"bound": "/srv/kafka rw - ext4", "tmpfs": "/ rw - tmpfs", "host-tmpfs": "/kafka rw - tmpfs", "disk": "/ rw - xfs",
+		"nerdctl":       "/var/lib/nerdctl/1935db59/volumes/default/" + strings.Repeat("b2", 32) + "/_data rw - ext4",
+		"nerdctl-named": "/var/lib/nerdctl/1935db59/volumes/default/kafka/_data rw - ext4",
+		"volumes-disk":  "/" + strings.Repeat("c3", 32) + "/_data rw - xfs", "longer-name": "/x" + strings.Repeat("d4", 32) + "/_data rw - xfs",
 	} {
 		source, rest, _ := strings.Cut(source, " ")
 		mounts += fmt.Sprintf("2 1 0:2 %s %s/%s %s none rw\n", source, strings.ReplaceAll(root, " ", `\040`), name, rest)
@@ -45,6 +48,7 @@ func TestExpendableDirectories(t *testing.T) {
 	for dir, want := range map[string]bool{
 		"own/new": true, "anonymous": true, "anonymous/new": true, "tmpfs": true, "to-tmpfs/new": true,
 		"named": false, "named/new": false, "to-named": false, "to-named/new": false, "bound": false, "host-tmpfs": false, "disk": false, "dangling": false,
+		"nerdctl": true, "volumes-disk": true, "nerdctl-named": false, "longer-name": false,
 	} {
 		for _, key := range []string{"log.dirs", "log.dir", "metadata.log.dir"} {
 			if got := list(mounts, key, dir); slices.Contains(got, root+"/"+dir) != want || !slices.Contains(got, root+"/anonymous") {

@@ -1,6 +1,7 @@
 package container
 
 import (
+	"cmp"
 	"strings"
 
 	"weir/internal/text/lazyregexp"
@@ -36,15 +37,16 @@ func mountOf(mounts, path string) mount {
 }
 
 var (
-	volumeSource   = lazyregexp.New(`/volumes/([\w.-]+)/_data$`)
+	// Engines differ in the parent of a volume, which can also be a file system of its own. A generated name needs none.
+	volumeSource   = lazyregexp.New(`(?:/volumes/([\w.-]+)|/([0-9a-f]{64}))/_data$`)
 	hostnameSource = lazyregexp.New(`/containers/([0-9a-f]{12})[0-9a-f]{52}/hostname$`)
 	generatedName  = lazyregexp.New(`^[0-9a-f]{12}([0-9a-f]{52})?$`) // of a host or a volume
 )
 
-// volume returns the name of the Docker volume, or "" for other mounts.
+// volume returns the name of the volume, or "" for other mounts.
 func (m mount) volume() string {
 	if match := volumeSource().FindStringSubmatch(m.source); match != nil {
-		return match[1]
+		return cmp.Or(match[1], match[2])
 	}
 	return ""
 }

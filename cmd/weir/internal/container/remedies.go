@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"weir/config"
+	"weir/internal/text/cmdline"
 	"weir/internal/text/lazyregexp"
 	"weir/internal/text/remedy"
 )
@@ -65,7 +66,12 @@ func (r Refusal) Instructions() string {
 }
 
 func (r Refusal) forCompose() string {
-	text := "In Docker Compose (docs/troubleshooting.md):\n"
+	text := "In Docker Compose (docs/troubleshooting.md):"
+	if dir := r.privateDir(); dir != "" { // before the remedies, because setting a variable recreates the container
+		text += " " + dir + " is not on a volume, so any change of the service DELETES the records there. " +
+			`To keep them, first move the data to a volume: see "Recover in Compose" in docs/backup.md.`
+	}
+	text += "\n"
 	for _, one := range r.Remedies {
 		if x, ok := one.(remedy.Recover); ok && x.IfSplit && len(r.Dirs) < 2 {
 			continue
@@ -80,9 +86,6 @@ func (r Refusal) forCompose() string {
 		text += "Replace " + unknownService + " and any node id after it with the name of that node's service.\n"
 	} else if strings.Contains(text, "compose run") {
 		text += "The commands assume that each service has the name of its host.\n"
-	}
-	if dir := r.privateDir(); dir != "" {
-		text += dir + " is not on a volume, so any change of the service deletes the records there.\n"
 	}
 	return text + r.listVariables()
 }
@@ -108,7 +111,7 @@ func (r Refusal) translate(one remedy.Remedy) (sentence string, commands []strin
 		if dir := r.privateDir(); dir != "" && x.Command[0] == "rm" { // no other container can remove a part
 			return r.translate(remedy.StartEmpty)
 		} else if dir != "" {
-			return x.When + ", copy the files out of the container:", []string{"docker compose cp " + r.Self.service() + ":" + shellWord(dir) + " ."}
+			return x.When + ", copy the files out of the container:", []string{"docker compose cp " + r.Self.service() + ":" + cmdline.Quote(dir) + " ."}
 		}
 		return x.When + ", run:", []string{"docker compose stop " + r.Self.service(), r.runProgram(x), composeUp}
 	}
@@ -132,7 +135,7 @@ func (r Refusal) emptyCommands() []string {
 		case m.volume() != "" && m.target == dir: // above it, a volume can have other files
 			volumes = append(volumes, m.volume())
 		default:
-			bound = append(bound, shellWord(dir))
+			bound = append(bound, cmdline.Quote(dir))
 		}
 	}
 	// The name of the service is a guess from the configs, which may be a copy of another node's. So a deletion
@@ -159,6 +162,10 @@ func (r Refusal) recoverCommands(x remedy.Recover) (sentence string, commands []
 	if x.Survivor != nil && !slices.ContainsFunc(nodes, func(n Node) bool { return n.ID == *x.Survivor }) {
 		nodes = []Node{{ID: *x.Survivor, Host: x.Host, IsController: true}}
 	}
+	preferred := *cmp.Or(x.Prefer, &r.Self.ID)
+	if x.Prefer != nil && preferred >= 0 && !slices.ContainsFunc(nodes, func(n Node) bool { return n.ID == preferred }) {
+		nodes = append(nodes, Node{ID: preferred, Host: x.Host}) // it has joined after the recovery
+	}
 	nodes = slices.DeleteFunc(nodes, func(n Node) bool { return slices.Contains(x.Without, n.ID) })
 	leader := slices.IndexFunc(nodes, func(n Node) bool { return n.IsController })
 	if leader < 0 {
@@ -168,11 +175,13 @@ func (r Refusal) recoverCommands(x remedy.Recover) (sentence string, commands []
 		flags += fmt.Sprint(" --without ", id)
 	}
 	sentence = x.When + ", recover the cluster. The command shows what will be lost, and asks"
+	hasPreference := x.Prefer != nil || r.Settings.HasRole("broker") // a controller has no records that would favor its history
 	if len(x.Without) > 0 {
 		sentence += ". Partitions with no replica left stay offline, and min.insync.replicas may need lowering (docs/backup.md)"
-	} else if len(nodes) > 1 && r.Settings.HasRole("broker") { // a controller has no records that would favor its history
-		flags += fmt.Sprint(" --prefer ", r.Self.ID)
-		sentence += ". If the nodes have two histories, --prefer continues this node's, and keeps the other's records as stray logs"
+	} else if len(nodes) > 1 && hasPreference && preferred >= 0 {
+		flags += fmt.Sprint(" --prefer ", preferred)
+		sentence += fmt.Sprintf(". If the nodes have two histories, it shows the newest record of each. --prefer continues that of node %d, "+
+			"and keeps the other's records as stray logs", preferred)
 	}
 	commands = []string{"docker compose stop"} // also the clients
 	if x.NewCluster {
@@ -197,7 +206,7 @@ func (r Refusal) runProgram(x remedy.Run) string {
 	}
 	command := r.run(r.Self, options)
 	for _, arg := range x.Command[1:] {
-		command += " " + shellWord(arg)
+		command += " " + cmdline.Quote(arg)
 	}
 	return command
 }
@@ -214,7 +223,7 @@ func (r Refusal) run(n Node, options string) string {
 				volume = fmt.Sprintf(`$(docker inspect -f '{{range .Mounts}}{{if eq .Destination %q}}{{or .Name .Source}}{{end}}{{end}}' `+
 					`$(docker compose ps -aq %s))`, m.target, n.service())
 			}
-			options += " -v " + volume + ":" + shellWord(m.target)
+			options += " -v " + volume + ":" + cmdline.Quote(m.target)
 		}
 	}
 	return "docker compose run --rm --no-deps " + options + " " + n.service()
@@ -222,16 +231,8 @@ func (r Refusal) run(n Node, options string) string {
 
 var (
 	serviceName = lazyregexp.New(`^\w[\w-]*$`)
-	plainWord   = lazyregexp.New(`^[\w./-]+$`)
 	configName  = lazyregexp.New(`\b[a-z]+(\.[a-z0-9]+)+|\blisteners\b|--kafka-data`)
 )
-
-func shellWord(word string) string {
-	if plainWord().MatchString(word) {
-		return word
-	}
-	return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
-}
 
 // listVariables returns a line with the variables of the configs that the message mentions.
 func (r Refusal) listVariables() string {

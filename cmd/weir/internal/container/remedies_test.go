@@ -15,7 +15,7 @@ func TestRemediesFitTheMount(t *testing.T) {
 		"anonymous": {"/docker/volumes/" + id + "/_data /v/data", "-v " + id + ":/v/data kafka\n", "volume rm"},
 		"parent":    {"/docker/volumes/app_kafka/_data /v", find, "volume rm"},
 		"bind":      {"/srv/app/data /v/data", find, "volume rm"},
-		"none":      {"/docker/volumes/other/_data /v/dat", "/v/data is not on a volume", "compose run"},
+		"none":      {"/docker/volumes/other/_data /v/dat", "troubleshooting.md): /v/data is not on a volume", "compose run"},
 	} {
 		text := Refusal{
 			Remedies: []remedy.Remedy{remedy.Recover{}, remedy.StartEmpty}, Dirs: []string{"/v/data"}, Self: Node{1, "kafka", true},
@@ -41,6 +41,20 @@ func TestRemediesSpareOtherNodes(t *testing.T) {
 			mounts: "2 1 8:1 /srv/data /data rw\n"}.forCompose()
 		if !strings.Contains(text, test.want) || strings.Contains(text, test.not) {
 			t.Errorf("%s: want %q and no %q in:\n%s", name, test.want, test.not, text)
+		}
+	}
+}
+
+func TestRemedyPrefersANode(t *testing.T) {
+	for prefer, want := range map[int32]string{
+		1:  "--standby first\n    docker compose run --rm --no-deps --use-aliases -e WEIR_RECOVER='--restore --prefer 1' second\n",
+		4:  "--standby added\n    docker compose run --rm --no-deps --use-aliases -e WEIR_RECOVER='--restore --prefer 4' second\n",
+		-1: "WEIR_RECOVER='--restore' second\n",
+	} {
+		text := Refusal{Remedies: []remedy.Remedy{remedy.Recover{Prefer: &prefer, Host: "added"}}, Dirs: []string{"/data"},
+			Self: Node{2, "second", true}, Others: []Node{{1, "first", true}}, mounts: "2 1 8:1 /srv/data /data rw\n"}.forCompose()
+		if !strings.Contains(text, want) {
+			t.Errorf("want %q in:\n%s", want, text)
 		}
 	}
 }

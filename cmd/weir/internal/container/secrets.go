@@ -4,12 +4,12 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 
 	"weir/config"
+	"weir/internal/text/textfile"
 )
 
 // secretsDir is the directory in which the images of Confluent and Apache expect key stores and
@@ -35,7 +35,7 @@ func (v variables) secrets(dir string, given []config.Source) ([]config.Source, 
 		}
 		setting := filepath.Join(dir, v[f.variable])
 		if strings.HasSuffix(f.key, ".password") {
-			text, err := os.ReadFile(setting)
+			text, err := textfile.ReadSecret(setting)
 			if errors.Is(err, fs.ErrNotExist) && !hasTLSListener(given) {
 				all = append(all, config.Source{}.WithWarning(config.Warning{
 					Text: fmt.Sprintf("%s is ignored: %s does not exist, and no listener uses TLS", f.variable, setting)}))
@@ -44,7 +44,7 @@ func (v variables) secrets(dir string, given []config.Source) ([]config.Source, 
 			if err != nil {
 				return nil, fmt.Errorf("%s=%s: %w", f.variable, v[f.variable], err)
 			}
-			setting = strings.TrimSpace(string(text))
+			setting = text
 		}
 		if setting != "" {
 			all = append(all, config.FromMap(f.variable, map[string]string{f.key: setting}))

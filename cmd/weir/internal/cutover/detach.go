@@ -18,6 +18,7 @@ import (
 	"weir/client"
 	"weir/config"
 	"weir/internal/sys/steady"
+	"weir/internal/text/quantity"
 	"weir/protocol"
 )
 
@@ -121,7 +122,7 @@ func (d *Detacher) detachAtOnce(ctx context.Context) error {
 	for i, name := range names {
 		err := d.setStates(ctx, map[string]string{name: states[name]}, "")
 		if err != nil && i > 0 && !d.DryRun {
-			return fmt.Errorf("%w\n%s detached before: %s", err, topicCount(i), strings.Join(names[:i], ", "))
+			return fmt.Errorf("%w\n%s detached before: %s", err, quantity.Of(i, "topic"), strings.Join(names[:i], ", "))
 		} else if err != nil {
 			return err
 		}
@@ -156,9 +157,9 @@ func (d *Detacher) finish(ctx context.Context) error {
 
 func (d *Detacher) summary() string {
 	if d.DryRun {
-		return fmt.Sprintf("%s: %s would be detached", d.Server, topicCount(len(d.detached)))
+		return fmt.Sprintf("%s: %s would be detached", d.Server, quantity.Of(len(d.detached), "topic"))
 	}
-	return fmt.Sprintf("%s: %s detached", d.Server, topicCount(len(d.detached)))
+	return fmt.Sprintf("%s: %s detached", d.Server, quantity.Of(len(d.detached), "topic"))
 }
 
 func (d *Detacher) showResult() error {
@@ -205,13 +206,6 @@ func (d *Detacher) ignoreNewTopics(ctx context.Context) error {
 			"configuration of all brokers: %w", config.Follow, err)
 	}
 	return nil
-}
-
-func topicCount(n int) string {
-	if n == 1 {
-		return "1 topic"
-	}
-	return fmt.Sprint(n, " topics")
 }
 
 // say prints a line, unless the output is JSON.
@@ -289,12 +283,12 @@ func (d *Detacher) restore(states map[string]string) error {
 		return fmt.Errorf("the topics will still be detached when all records have been copied: %w", err)
 	}
 	if len(now) > 0 {
-		d.say("not detached: %s", topicCount(len(now)))
+		d.say("not detached: %s", quantity.Of(len(now), "topic"))
 	}
 	return nil
 }
 
-// showProgress prints what the topics wait for.
+// showProgress prints what the topics wait for. It returns an error for a topic that may have missed a tombstone.
 func (d *Detacher) showProgress(ctx context.Context, states map[string]string) error {
 	all, err := d.missing(ctx, states)
 	if err != nil {
@@ -303,6 +297,9 @@ func (d *Detacher) showProgress(ctx context.Context, states map[string]string) e
 	records := int64(0)
 	reasons := map[string]bool{}
 	for _, m := range all {
+		if m.code == protocol.SourceCompacted || m.code == protocol.SourceConfigsDenied {
+			return fmt.Errorf("topic %s cannot get its last records: %s%s", m.Topic, m.Reason, d.adviceFor(m))
+		}
 		records += max(m.Records, 0)
 		if m.Reason != "" && !reasons[m.Topic+m.Reason] {
 			reasons[m.Topic+m.Reason] = true
@@ -311,12 +308,12 @@ func (d *Detacher) showProgress(ctx context.Context, states map[string]string) e
 	}
 	switch {
 	case records > 0:
-		d.say("waiting for %s: %d records are missing", topicCount(len(states)), records)
+		d.say("waiting for %s: %d records are missing", quantity.Of(len(states), "topic"), records)
 	case len(reasons) > 0:
-		d.say("waiting for %s", topicCount(len(states)))
+		d.say("waiting for %s", quantity.Of(len(states), "topic"))
 	default:
 		d.say("waiting for %s: producers are still writing to the source, or transactions are open there",
-			topicCount(len(states)))
+			quantity.Of(len(states), "topic"))
 	}
 	return nil
 }

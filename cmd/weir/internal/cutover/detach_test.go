@@ -64,6 +64,21 @@ func TestInterruptedDetach(t *testing.T) {
 	}
 }
 
+// Waiting cannot complete a topic that may have missed a tombstone.
+func TestDetachFailsAfterMissedTombstone(t *testing.T) {
+	for code, first := range map[protocol.Code]string{
+		protocol.SourceCompacted:     "delete.retention.ms in the source is longer than a copy takes, such as 86400000",
+		protocol.SourceConfigsDenied: "grant DescribeConfigs on it in the source",
+	} {
+		withPair(t, func(p *pair) {
+			p.standby.topics["b"].sourceCode = code
+			p.wantError(p.detacher().Detach(p.deadline()), first+", then delete the one here: weir topics delete b -b standby:9092")
+			p.wantStates("", config.Following)
+			p.wantFollows(true)
+		})
+	}
+}
+
 func TestDetachSomeTopics(t *testing.T) {
 	for _, detach := range []func(*Detacher, context.Context) error{(*Detacher).Detach, (*Detacher).DetachNow} {
 		withPair(t, func(p *pair) {

@@ -10,12 +10,12 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/config"
+	"weir/internal/testkit/synctest"
 	"weir/protocol"
 )
 
@@ -35,6 +35,8 @@ type cluster struct {
 	configs  map[string]string // of the broker
 	groups   map[string]string // the state of each group
 	readOnly map[string]bool   // resources that may not be altered; "" is the cluster
+	// describable is the prefix of the topics that the client may describe.
+	describable string
 	// onAlter is called before a config of a topic is altered.
 	onAlter func()
 }
@@ -42,6 +44,8 @@ type cluster struct {
 // topic is a topic with one partition.
 type topic struct {
 	id      byte
+	epoch   int32 // of the leader
+	start   int64
 	end     int64
 	endCode protocol.Code // the error of ListOffsets
 	hidden  bool          // the client may not describe its configs
@@ -150,11 +154,16 @@ func (c *cluster) metadata(q *kmsg.MetadataRequest, r *kmsg.MetadataResponse) {
 	}
 	for _, name := range names {
 		m := kmsg.MetadataResponseTopic{Topic: &name, IsInternal: strings.HasPrefix(name, "__")}
-		if t := c.topics[name]; t == nil {
+		if !strings.HasPrefix(name, c.describable) {
+			if q.Topics == nil {
+				continue
+			}
+			m.ErrorCode = int16(protocol.TopicAuthorizationFailed)
+		} else if t := c.topics[name]; t == nil {
 			m.ErrorCode = int16(protocol.UnknownTopicOrPartition)
 		} else {
 			m.TopicID[0] = t.id
-			m.Partitions = []kmsg.MetadataResponseTopicPartition{{Leader: 1, Replicas: []int32{1}, ISR: []int32{1}}}
+			m.Partitions = []kmsg.MetadataResponseTopicPartition{{Leader: 1, LeaderEpoch: t.epoch, Replicas: []int32{1}, ISR: []int32{1}}}
 		}
 		r.Topics = append(r.Topics, m)
 	}
@@ -166,6 +175,8 @@ func (c *cluster) listOffsets(q *kmsg.ListOffsetsRequest, r *kmsg.ListOffsetsRes
 		switch t := c.topics[asked.Topic]; {
 		case t == nil:
 			p.ErrorCode = int16(protocol.UnknownTopicOrPartition)
+		case asked.Partitions[0].Timestamp == -2:
+			p.Offset = t.start
 		case asked.Partitions[0].Timestamp != protocol.SourceEnd:
 			if p.ErrorCode = int16(t.endCode); t.endCode == protocol.None {
 				p.Offset = t.end

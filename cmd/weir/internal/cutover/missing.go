@@ -44,12 +44,19 @@ func (m missing) seeksLeader() bool {
 // adviceFor says what to do about a topic that will never get the records of the source, or returns
 // "". Waiting does not help, and only the user knows which records are the right ones.
 func (d *Detacher) adviceFor(m missing) string {
-	if m.code != protocol.InconsistentTopicID && m.code != protocol.OffsetOutOfRange {
+	var first string // without it, the next copy could stop too
+	switch m.code {
+	case protocol.InconsistentTopicID, protocol.OffsetOutOfRange:
+	case protocol.SourceCompacted:
+		first = "make sure that its delete.retention.ms in the source is longer than a copy takes, such as 86400000, then "
+	case protocol.SourceConfigsDenied:
+		first = "grant DescribeConfigs on it in the source, then "
+	default:
 		return ""
 	}
 	here := cmdline.Target{Server: d.Server, Config: d.Config}
-	return fmt.Sprintf(". To copy the source's topic, delete the one here: %s. To keep the records here instead: %s",
-		here.Command("topics", "delete", m.Topic), here.Command("branch", "detach", "--now", "--topics", regexp.QuoteMeta(m.Topic)))
+	return fmt.Sprintf(". To copy the source's topic, %sdelete the one here: %s. To keep the records here instead: %s",
+		first, here.Command("topics", "delete", m.Topic), here.Command("branch", "detach", "--now", "--topics", regexp.QuoteMeta(m.Topic)))
 }
 
 // missing returns what each partition lacks. It leaves out partitions that have all records.

@@ -119,6 +119,13 @@ func (s *Switch) moveRecords(
 	if err != nil {
 		return err
 	}
+	if err := checkVisible(ctx, present, following); err != nil {
+		return err
+	}
+	follows := len(following) > 0 || empty != nil
+	if err := checkTopics(ctx, present, d.Client, following, follows, firstTopicsWait); err != nil {
+		return err
+	}
 	holdClients(all)
 	switch {
 	case len(following) > 0:
@@ -129,7 +136,10 @@ func (s *Switch) moveRecords(
 	if err != nil {
 		return err
 	}
-	return checkEnds(ctx, present, d.Client, shared)
+	if err := checkEnds(ctx, present, d.Client, shared); err != nil {
+		return err
+	}
+	return checkTopics(ctx, present, d.Client, nil, follows, min(firstTopicsWait, s.CopyLimit))
 }
 
 func holdClients(all []*proxy.Switching) {

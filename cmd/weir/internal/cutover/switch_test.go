@@ -263,6 +263,49 @@ var rejectedSwitches = []struct {
 		clear(b.standby.topics)
 		b.onHold = func() { b.source.topics["c"] = &topic{id: 'c', end: 1} }
 	}, "the topic c was created just now", true},
+	{"the standby has never followed", func(b *switchBed) {
+		b.stopFollowing()
+		clear(b.standby.topics)
+	}, "no records of 2 topics (a, b)", false},
+	{"an unrelated topic with the same name is empty", func(b *switchBed) {
+		b.stopFollowing()
+		b.standby.topics["b"] = &topic{id: 'x', start: 5, end: 5}
+	}, "no records of 1 topic (b)", false},
+	{"an unrelated topic with the same name is unavailable", func(b *switchBed) {
+		b.stopFollowing()
+		b.standby.topics["b"] = &topic{id: 'x', endCode: protocol.KafkaStorageError}
+	}, "cannot read the end offset of b-0 in the standby", false},
+	{"a topic that the standby lacks is unavailable", func(b *switchBed) {
+		b.source.topics["c"] = &topic{id: 'c', endCode: protocol.KafkaStorageError}
+	}, "cannot read the end offset of c-0 in the current cluster", false},
+	{"the standby follows only other topics", func(b *switchBed) { delete(b.standby.topics, "b") },
+		"no records of 1 topic (b)", false},
+	{"a new standby follows none of the topics", func(b *switchBed) {
+		clear(b.standby.topics)
+		b.standby.configs[config.BranchTopics] = "c.*"
+	}, "no records of 2 topics (a, b)", false},
+	{"a topic that the standby lacks gets its first record at the last moment", func(b *switchBed) {
+		b.source.topics["c"] = &topic{id: 'c'}
+		b.onHold = func() { b.source.topics["c"].end++ }
+	}, "no records of 1 topic (c)", true},
+	{"the source hides its topics", func(b *switchBed) {
+		b.stopFollowing()
+		clear(b.standby.topics)
+		b.source.describable = "nothing"
+	}, "grant it Describe on the topics", false},
+	{"a following standby has its own topic with the same name", func(b *switchBed) {
+		b.standby.topics["b"] = &topic{id: 'x', end: 1}
+	}, "does not copy topic b", false},
+	{"a new standby has its own topics with all names", func(b *switchBed) {
+		b.standby.topics = map[string]*topic{"a": {id: 'x', end: 1}, "b": {id: 'y', end: 1}}
+	}, "does not copy topic a", false},
+	{"an unrelated topic is empty, and has the same end", func(b *switchBed) {
+		b.stopFollowing()
+		b.standby.topics["b"] = &topic{id: 'x', start: 10, end: 10}
+	}, "no records of 1 topic (b)", false},
+	{"the standby lacks an application's heartbeats", func(b *switchBed) {
+		b.source.topics["heartbeats"] = &topic{id: 'h', end: 5}
+	}, "no records of 1 topic (heartbeats)", false},
 	{"no topic can be detached", func(b *switchBed) { b.standby.readOnly["a"] = true },
 		"topic a was not detached", true},
 }
@@ -316,7 +359,43 @@ var acceptedSwitches = map[string]func(*switchBed){
 		clear(b.standby.topics)
 		b.after(5*time.Second, func() { b.standby.topics = late })
 	},
-	"a new standby follows none of the topics": func(b *switchBed) {
+	"the standby lacks only internal and empty topics": func(b *switchBed) {
+		b.stopFollowing()
+		b.source.topics["expired"] = &topic{id: 'e', start: 5, end: 5}
+		b.source.topics["__consumer_offsets"] = &topic{id: '_', end: 5}
+		b.source.topics["mm2-offset-syncs.standby.internal"] = &topic{id: 'm', end: 5}
+		for i, name := range []string{"standby.checkpoints.internal", "heartbeats", "standby.heartbeats"} {
+			b.source.topics[name] = &topic{id: byte(1 + i), end: 5}
+		}
+	},
+	"only the standby has MirrorMaker's topics": func(b *switchBed) {
+		b.addTopic("heartbeats")
+		b.standby.topics["source.checkpoints.internal"] = &topic{id: 's', end: 5}
+	},
+	"retention has emptied a topic in the standby first": func(b *switchBed) { b.standby.topics["b"].start = 10 },
+	"a topic with another id was detached earlier": func(b *switchBed) {
+		epoch, _ := protocol.FirstEpochAbove(0)
+		b.standby.topics["b"] = &topic{id: 'x', epoch: epoch, end: 10}
+	},
+	"ACLs cover the topics by prefix": func(b *switchBed) { b.source.describable = "a" },
+	"ACLs cover the topics by prefix, and the source has deleted them": func(b *switchBed) {
+		b.source.describable = "a"
+		clear(b.source.topics)
+	},
+	"the source has no topics": func(b *switchBed) {
+		b.stopFollowing()
+		clear(b.source.topics)
+	},
+	"the standby gets a new topic late": func(b *switchBed) {
+		b.source.topics["c"] = &topic{id: 'c', end: 10}
+		b.after(5*time.Second, func() { b.addTopic("c") })
+	},
+	"a followed topic gets its first records late": func(b *switchBed) {
+		b.standby.topics["b"].end = 0
+		b.onHold = func() { b.standby.topics["b"].end = 10 }
+	},
+	"a new standby follows none of the topics, which are empty": func(b *switchBed) {
+		b.source.topics["a"].end, b.source.topics["b"].end = 0, 0
 		clear(b.standby.topics)
 		b.standby.configs[config.BranchTopics] = "c.*"
 		b.source.topics["__consumer_offsets"] = &topic{id: '_'}

@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/client"
+	"weir/internal/sys/steady"
 )
 
 const (
@@ -34,9 +35,7 @@ type session struct {
 // retry calls attempt until it returns false, at least once and at most for the given time.
 func retry(ctx context.Context, limit time.Duration, attempt func() (again bool)) {
 	for deadline := time.Now().Add(limit); attempt() && time.Now().Before(deadline); {
-		select {
-		case <-time.After(retryPause):
-		case <-ctx.Done():
+		if steady.Sleep(ctx, retryPause) != nil {
 			return
 		}
 	}

@@ -9,9 +9,8 @@ import (
 
 	"weir/client"
 	"weir/cmd/weir/internal/tools/flags"
+	"weir/security/acl"
 )
-
-var clusterName = "kafka-cluster"
 
 // resources returns the resources that the options name.
 func (t *aclTool) resources() []client.ACLResource {
@@ -26,7 +25,7 @@ func (t *aclTool) resources() []client.ACLResource {
 	}
 	add(kmsg.ACLResourceTypeTopic, trimmed(t.topic))
 	if t.pattern == kmsg.ACLResourcePatternTypeLiteral && flags.Given(t.cluster, t.idempotent) > 0 {
-		add(kmsg.ACLResourceTypeCluster, []string{clusterName})
+		add(kmsg.ACLResourceTypeCluster, []string{acl.ClusterName})
 	}
 	add(kmsg.ACLResourceTypeGroup, trimmed(t.group))
 	add(kmsg.ACLResourceTypeTransactionalId, t.transactionalID.Values())

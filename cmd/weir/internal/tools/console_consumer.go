@@ -153,7 +153,7 @@ func (f *consumerFlags) reset() (kgo.Offset, error) {
 	case "none":
 		return kgo.NoResetOffset(), nil
 	case "by_duration":
-		if d, ok := config.ParseISODuration(ago); ok {
+		if d, ok := config.ResetDuration(ago); ok {
 			return kgo.NewOffset().AfterMilli(time.Now().Add(-d).UnixMilli()), nil
 		}
 	}

@@ -2,13 +2,13 @@ package tools
 
 import (
 	"errors"
-	"math"
 	"strconv"
 	"strings"
 	"time"
 
 	"weir/cmd/weir/internal/tools/flags"
 	"weir/internal/text/lazyregexp"
+	"weir/internal/text/timestamp"
 )
 
 func joinOptions(all []*flags.Option) string { return flags.Names(all) }
@@ -39,27 +39,14 @@ func parseDatetime(text string) (time.Time, error) {
 	return time.Time{}, errors.New("java.text.ParseException: Unparseable date: \"" + text + "\"")
 }
 
-var isoDuration = lazyregexp.New(`(?i)^([-+]?)P(?:([-+]?[0-9]+)D)?` +
-	`(T(?:([-+]?[0-9]+)H)?(?:([-+]?[0-9]+)M)?(?:([-+]?[0-9]+(?:[.,][0-9]{0,9})?)S)?)?$`)
-
 // parseDuration reads a duration as java.time.Duration does: PnDTnHnMn.nS.
 func parseDuration(text string) (time.Duration, error) {
-	m := isoDuration().FindStringSubmatch(text)
-	if m == nil || m[2]+m[4]+m[5]+m[6] == "" || strings.EqualFold(m[3], "T") {
+	d, ok := timestamp.ParseJavaDuration(text)
+	switch {
+	case !ok:
 		return 0, errors.New("Text cannot be parsed to a Duration")
-	}
-	total := 0.0
-	for i, unit := range map[int]float64{2: 86400, 4: 3600, 5: 60, 6: 1} {
-		if m[i] != "" {
-			n, _ := strconv.ParseFloat(strings.Replace(m[i], ",", ".", 1), 64)
-			total += n * unit
-		}
-	}
-	if m[1] == "-" {
-		total = -total
-	}
-	if math.Abs(total) > math.MaxInt64/float64(time.Second)/2 {
+	case d.Abs() == timestamp.Overflow:
 		return 0, errors.New("Text cannot be parsed to a Duration: overflow")
 	}
-	return time.Duration(total * float64(time.Second)), nil
+	return d, nil
 }

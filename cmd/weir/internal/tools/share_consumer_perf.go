@@ -60,9 +60,11 @@ func runShareConsumerPerf(ctx context.Context, args []string, s Streams) int {
 	if threads < 1 {
 		return s.ended(errors.New("--threads must be at least 1."))
 	}
+	// Kafka's tool starts its clock before it subscribes. These consumers join and fetch as soon as they exist.
+	began := perfCount{began: time.Now()}
 	sharers, err := t.start(ctx)
 	if err == nil {
-		t.share(ctx, sharers)
+		t.share(ctx, began, sharers)
 	}
 	for _, c := range sharers {
 		c.client.Close()
@@ -97,8 +99,7 @@ func (t *shareConsumerPerf) start(ctx context.Context) ([]*perfSharer, error) {
 }
 
 // share lets the consumers read, and prints what they have read.
-func (t *shareConsumerPerf) share(ctx context.Context, sharers []*perfSharer) {
-	began := perfCount{began: time.Now()}
+func (t *shareConsumerPerf) share(ctx context.Context, began perfCount, sharers []*perfSharer) {
 	var reading sync.WaitGroup
 	for _, c := range sharers {
 		reading.Go(func() { t.consume(ctx, c) })

@@ -352,8 +352,8 @@ class Weir:
             client_id=client_id,
             broker=broker,
             times=times,
-            skip=skip or None,  # older brokers reject these two fields
-            count=count or None,
+            skip=skip,
+            count=count,
             error=error,
             delay=None if delay is None else f"{delay:f}s",
             disconnect=disconnect,
@@ -415,8 +415,6 @@ class Weir:
         check_flags(all_members=all_members)
         if not self.reset_url:
             raise WeirError("this broker cannot be reset: it has no reset_url")
-        if all_members:
-            self._control("all_members")  # older brokers ignore the parameter
         request("POST", self.reset_url + ("?members=all" if all_members else ""))
         remove_all(added_through(self._api))
 

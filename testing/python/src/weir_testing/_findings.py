@@ -9,7 +9,6 @@ from dataclasses import dataclass
 from typing import Any
 
 from weir_testing import _http
-from weir_testing._errors import WeirError
 
 #: The control_url of each broker that this process uses.
 urls: set[str] = set()
@@ -44,19 +43,15 @@ def parse_finding(found: Mapping[str, Any]) -> Finding:
 
 
 def summary(url: str) -> str:
-    """Return the broker's summary, or an older broker's findings, with a heading.
+    """Return the broker's summary with a heading.
 
     It never fails, and waits only briefly: the broker may be stopped or frozen.
     """
-    for operation in "summary/get", "findings/list":
-        try:
-            found = _http.request("POST", f"{url}/{operation}?timeout_ms=2000", {}, timeout=3)
-            heading = f"{operation.split('/')[0]} of the Kafka broker"
-            return f"{heading}:\n{found['text']}" if found["text"] else ""
-        except Exception as error:
-            if type(error) is not WeirError or error.__cause__:  # other than a rejection
-                break
-    return ""
+    try:
+        text = _http.request("POST", f"{url}/summary/get?timeout_ms=2000", {}, timeout=3)["text"]
+    except Exception:
+        return ""
+    return f"summary of the Kafka broker:\n{text}" if text else ""
 
 
 def keeps_failed() -> bool:

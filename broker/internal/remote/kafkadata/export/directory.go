@@ -15,6 +15,7 @@ import (
 	"weir/config"
 	"weir/controller"
 	"weir/internal/sys/direntry"
+	"weir/internal/sys/workdir"
 	"weir/wal/vfs"
 )
 
@@ -91,8 +92,8 @@ func (all Directories) checkSeparate() (err error) {
 
 // contains reports whether path is dir or below it.
 func contains(dir, path string) bool {
-	dir, _ = filepath.Abs(dir) // fails only without a working directory, and then Create fails too
-	path, _ = filepath.Abs(path)
+	dir, _ = workdir.Abs(dir) // fails only without a working directory, and then Create fails too
+	path, _ = workdir.Abs(path)
 	rel, err := filepath.Rel(dir, path)
 	return err == nil && filepath.IsLocal(rel)
 }

@@ -13,7 +13,6 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
@@ -21,6 +20,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 
 	"weir/broker/internal/remote/tier"
+	"weir/internal/testkit/synctest"
 )
 
 // storeOf starts a store whose responses come from answer, and returns a bucket in it.

@@ -366,7 +366,7 @@ func TestClusterAdopts(t *testing.T) {
 			awaitCopy(t, x.all[id], topic)
 		}
 		x.stop(id)
-		must(t, cfg.AdoptKafka(func([]string, int64) bool { return true }))
+		must(t, cfg.RemoveKafkaData(agree))
 		x.start(map[int]string{id: dirs[id]})
 	}
 	x.waitInSync(x.all[1], 3)

@@ -29,7 +29,7 @@ func TestCopy(t *testing.T) {
 				t.Fatal(err)
 			}
 			cfg := broker.Config{Settings: settings(t, dir)}
-			err := cfg.AdoptKafka(func([]string, int64) bool { return true })
+			err := cfg.RemoveKafkaData(agree)
 			if err == nil || !strings.Contains(err.Error(), "6 partitions have records that Weir has not copied") {
 				t.Fatalf("removed Kafka's files before they were copied: %v", err)
 			}
@@ -41,11 +41,11 @@ func TestCopy(t *testing.T) {
 			if err := b.Close(); err != nil {
 				t.Fatal(err)
 			}
-			err = cfg.AdoptKafka(func(dirs []string, bytes int64) bool { return len(dirs) != 1 || bytes == 0 })
+			err = cfg.RemoveKafkaData(func(f broker.KafkaFiles) bool { return len(f.Dirs) != 1 || f.Bytes == 0 })
 			if _, gone := os.Stat(filepath.Join(dir, "orders-2-0")); err != nil || gone != nil {
 				t.Fatalf("Kafka's files are gone without a yes: %v, %v", err, gone)
 			}
-			if err := cfg.AdoptKafka(func([]string, int64) bool { return true }); err != nil {
+			if err := cfg.RemoveKafkaData(agree); err != nil {
 				t.Fatal(err)
 			}
 			entries, err := os.ReadDir(dir)

@@ -19,7 +19,7 @@ import (
 
 var sampleTopics = []string{"orders-2", "prices.v1", "transfers"}
 
-func agree([]string, int64) bool { return true }
+func agree(broker.KafkaFiles) bool { return true }
 
 // Records, groups and transactions do not expire because Kafka's data is old. The broker has the
 // default retention, and checks it often.
@@ -61,7 +61,7 @@ func TestSeveralDirectories(t *testing.T) {
 	must(t, b.Close())
 	_, err := os.Stat(filepath.Join(second, "__cluster_metadata-10", "weir"))
 	must(t, err)
-	hasParts(t, fmt.Sprint(broker.Config{Settings: settings(t, first)}.AdoptKafka(agree)), second, "list all of its directories")
+	hasParts(t, fmt.Sprint(broker.Config{Settings: settings(t, first)}.RemoveKafkaData(agree)), second, "list all of its directories")
 	if !maps.Equal(before, checksums(t, second)) {
 		t.Error("the files of Kafka have changed")
 	}
@@ -70,7 +70,7 @@ func TestSeveralDirectories(t *testing.T) {
 		must(t, os.MkdirAll(filepath.Dir(path), 0o755))
 		must(t, os.WriteFile(path, nil, 0o644))
 	}
-	must(t, broker.Config{Settings: settings(t, first+","+second)}.AdoptKafka(agree))
+	must(t, broker.Config{Settings: settings(t, first+","+second)}.RemoveKafkaData(agree))
 	for _, path := range foreign {
 		if _, err := os.Stat(path); err != nil {
 			t.Errorf("a file that is not Kafka's was removed: %v", err)
@@ -92,7 +92,7 @@ func TestAdoptKeepsOffsetOfEmptyPartition(t *testing.T) {
 		awaitCopy(t, b, topic)
 	}
 	must(t, b.Close())
-	must(t, broker.Config{Settings: settings(t, dir)}.AdoptKafka(agree))
+	must(t, broker.Config{Settings: settings(t, dir)}.RemoveKafkaData(agree))
 	if first, end := rangeOf(t, start(t, dir), "orders-2", 0); first != 420 || end != 420 {
 		t.Errorf("the offsets are %d to %d, want 420 to 420", first, end)
 	}

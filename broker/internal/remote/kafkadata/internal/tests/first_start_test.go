@@ -214,6 +214,37 @@ func TestPartOfZooKeeperCluster(t *testing.T) {
 	}
 }
 
+// A first start that would open the topics which ZooKeeper's ACLs protect needs a confirmation.
+func TestDroppedACLsNeedConfirmation(t *testing.T) {
+	t.Parallel()
+	const authorizer, allowEveryone = "authorizer.class.name=kafka.security.authorizer.AclAuthorizer", "allow.everyone.if.no.acl.found="
+	for _, remedy := range []string{allowEveryone + "false", "kafka.data.drop.acls=true"} {
+		dir := t.TempDir()
+		writeTopic(t, dir, "salaries-0", "key")
+		for range 2 { // a failed start is no first start
+			hasParts(t, tryStart(t, "log.dirs="+dir, authorizer, allowEveryone+"TRUE"), "ACLs", remedy)
+		}
+		sets := []string{authorizer, remedy}
+		if remedy != allowEveryone+"false" {
+			sets = append(sets, allowEveryone+"true")
+		}
+		cfg, log := configOf(t, dir, sets...)
+		must(t, startWith(t, cfg).Close())
+		hasParts(t, log.String(), "ACLs are stored in ZooKeeper")
+
+		cfg, _ = configOf(t, dir, authorizer, allowEveryone+"true")
+		if _, end := rangeOf(t, startWith(t, cfg), "salaries", 0); end != 1 {
+			t.Errorf("after %s, the partition ends at %d, want 1", remedy, end)
+		}
+	}
+
+	// Without an authorizer, Kafka enforced no ACLs.
+	dir := t.TempDir()
+	writeTopic(t, dir, "salaries-0", "key")
+	cfg, _ := configOf(t, dir, allowEveryone+"true")
+	startWith(t, cfg)
+}
+
 // The topics that will be compacted are logged even if a later start completes the first one.
 func TestCompactionIsLoggedBeforeInterruption(t *testing.T) {
 	t.Parallel()

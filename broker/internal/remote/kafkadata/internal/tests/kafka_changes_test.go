@@ -192,6 +192,6 @@ func TestCommandsKeepOwnData(t *testing.T) {
 	cfg, _ := configOf(t, dir, "kafka.data=again")
 	_, err := cfg.Export(t.Context(), broker.Export{Directory: t.TempDir()})
 	hasParts(t, fmt.Sprint(err), "--kafka-data=keep")
-	hasParts(t, fmt.Sprint(cfg.AdoptKafka(agree)), "--kafka-data=keep")
+	hasParts(t, fmt.Sprint(cfg.RemoveKafkaData(agree)), "--kafka-data=keep")
 	checkRecords(t, start(t, dir, brokertest.Set("kafka.data", "keep")), want, "first", "second")
 }

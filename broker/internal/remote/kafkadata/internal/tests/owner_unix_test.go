@@ -64,5 +64,5 @@ func TestRemoveAsRoot(t *testing.T) {
 	}
 	must(t, b.Close())
 	must(t, os.Chown(filepath.Join(dir, "__cluster_metadata-9", "weir"), 1001, 1001))
-	hasParts(t, fmt.Sprint(cfg.AdoptKafka(agree)), "as user 1001")
+	hasParts(t, fmt.Sprint(cfg.RemoveKafkaData(agree)), "as user 1001")
 }

@@ -157,7 +157,7 @@ func TestInterruptedRemoval(t *testing.T) {
 	copyAll(t, dir)
 	cfg, _ := configOf(t, dir)
 	cfg.FS = failingRemoval{vfs.OS, "orders-2-1"}
-	if err := cfg.AdoptKafka(agree); !errors.Is(err, errInterrupted) {
+	if err := cfg.RemoveKafkaData(agree); !errors.Is(err, errInterrupted) {
 		t.Fatal(err)
 	}
 	noWarning(t, copyAll(t, dir))
@@ -253,7 +253,7 @@ func TestRemoveWithUnmountedDisk(t *testing.T) {
 	copyAll(t, first+","+second)
 	unmount(t, second)
 	cfg, _ := configOf(t, first+","+second)
-	hasParts(t, fmt.Sprint(cfg.AdoptKafka(agree)), "__consumer_offsets-9", "mount its disk")
+	hasParts(t, fmt.Sprint(cfg.RemoveKafkaData(agree)), "__consumer_offsets-9", "mount its disk")
 }
 
 // The removal counts the records of deleted topics, follows no symbolic link, and includes a
@@ -298,5 +298,5 @@ func TestRemoveOnFullDisk(t *testing.T) {
 	copyAll(t, dir)
 	cfg, _ := configOf(t, dir)
 	cfg.FS = &failingNotes{FS: vfs.OS}
-	must(t, cfg.AdoptKafka(agree))
+	must(t, cfg.RemoveKafkaData(agree))
 }

@@ -1,7 +1,6 @@
 package weir.testing;
 
 import java.util.Collection;
-import java.util.List;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 
@@ -67,25 +66,20 @@ final class Findings {
   }
 
   /**
-   * Returns the summary, or an older broker's findings, with a heading, or "". It never fails, and
+   * Returns the summary with a heading, or "". It never fails, and
    * waits only briefly: the broker may be stopped or frozen.
    */
   static String summary(String url) {
     if (url == null) {
       return "";
     }
-    for (String operation : List.of("summary/get", "findings/list")) {
-      try {
-        String target = url + "/" + operation + "?timeout_ms=2000";
-        String text =
-            Http.send("POST", target, Control.fields(), Http.JSON, 3000).getAsJsonObject().get("text").getAsString();
-        return text.isEmpty() ? "" : operation.split("/")[0] + " of the Kafka broker:\n" + text;
-      } catch (RuntimeException e) {
-        if (e.getCause() != null) { // the broker does not respond
-          break;
-        }
-      }
+    try {
+      String target = url + "/summary/get?timeout_ms=2000";
+      String text =
+          Http.send("POST", target, Control.fields(), Http.JSON, 3000).getAsJsonObject().get("text").getAsString();
+      return text.isEmpty() ? "" : "summary of the Kafka broker:\n" + text;
+    } catch (RuntimeException e) {
+      return "";
     }
-    return "";
   }
 }

@@ -349,7 +349,6 @@ public final class Weir implements AutoCloseable {
 
   /** Like {@link #reset()}, and also removes the group members that are still connected. */
   public void resetAllMembers() {
-    control("resetAllMembers()"); // older brokers ignore the parameter
     resetWith("?members=all");
   }
 

@@ -224,6 +224,5 @@ class ControlTest {
     assertContains("no control_url", message(found::timestamp));
     assertContains("no control_url", message(() -> old.group("billing")));
     assertContains("no control_url", message(() -> old.createTopic("more", 1, 1, Map.of())));
-    assertContains("no control_url", message(old::resetAllMembers));
   }
 }

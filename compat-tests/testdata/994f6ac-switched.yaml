@@ -1,0 +1,3 @@
+# Written by weir proxy switch: the clusters whose clients use the standby.
+orders:
+    - SECOND

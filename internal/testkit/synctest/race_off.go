@@ -1,0 +1,5 @@
+//go:build !race
+
+package synctest
+
+func useOneThread() (restore func()) { return func() {} }
