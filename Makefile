@@ -63,7 +63,7 @@ CHECKED_SINCE := c3b5d96d
 
 # A test that uses one of these names leaves out more than repetitions with -short, or under the race
 # detector, which multiplies memory and time. internal/repo/lint checks that no helper is missing.
-SHORTENING := testing\.Short|testenv\.IfShort|testenv\.RaceEnabled|testbed\.Long|testbed\.Main|vfstest\.Main
+SHORTENING := testing\.Short|testenv\.IfShort|testenv\.RaceEnabled|testbed\.Long\b
 
 .PHONY: help build install run check test stress test-long test-race test-race-core test-serial test-skipped test-virtual test-clients test-roundtrip test-reset test-differential test-faults soak compat bench image arm64 platforms cross-vet dist release publish fuzz gofmt golangci vet lint alerts kubernetes clean
 
@@ -194,9 +194,8 @@ test-roundtrip: build
 test-reset: build
 	$(COMPAT_TEST) -short -timeout 20m -run '^TestSuites$$/^franz-go' ./reset
 
-# Kafka ends before its optimizing compiler pays off.
 test-differential: build
-	KAFKA_OPTS="$$KAFKA_OPTS -XX:TieredStopAtLevel=1" $(COMPAT_TEST) -timeout 20m ./differential
+	$(COMPAT_TEST) -timeout 20m ./differential
 
 test-faults: build
 	WEIR_COMPAT_FAULTS=1m $(COMPAT_TEST) -v -timeout 20m -run '^TestFaults$$' ./faults

@@ -19,8 +19,8 @@ func shortProblems(t *tree) []string {
 	shortening := regexp.MustCompile("^(" + string(m[1]) + ")$")
 	var out []string
 	for _, f := range t.files {
-		// The gate runs compat-tests in steps of their own, and testseed only prints the flag.
-		if f.test() || slices.Contains([]string{"compat-tests/internal/clients", "internal/testkit/testseed"}, f.dir()) {
+		// The gate runs compat-tests in steps of their own, testseed only prints the flag, and vfstest skips nothing.
+		if f.test() || slices.Contains([]string{"compat-tests/internal/clients", "internal/testkit/testseed", "wal/vfs/vfstest"}, f.dir()) {
 			continue
 		}
 		for _, d := range f.ast.Decls {
