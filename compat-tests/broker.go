@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"math/rand/v2"
 	"net"
 	"os"
 	"os/exec"
@@ -17,13 +16,14 @@ import (
 	"strconv"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"weir/internal/testkit/testport"
 )
 
 // Environment variables that choose the broker under test.
@@ -482,28 +482,16 @@ func (b *Broker) logTail(lines int) string {
 	return strings.Join(all[max(0, len(all)-lines):], "\n")
 }
 
-// A port that a test has received looks free until its server starts. So a process tries each port
-// once before it repeats any, in an order that differs from other processes'.
-var (
-	portOrder  = rand.Perm(12000)
-	portsTried atomic.Uint32
-)
+// reservations keeps the ports of freePorts reserved until the process ends, because tests share servers.
+var reservations sync.Map
 
-func freePorts(n int) ([]string, error) {
-	var ports []string
-	for range 1000 {
-		// Systems take the ports of outgoing connections from 32768 on. Such a connection could
-		// occupy the port of a broker that is down.
-		l, err := net.Listen("tcp", "127.0.0.1:"+strconv.Itoa(20000+portOrder[int(portsTried.Add(1))%len(portOrder)]))
-		if err != nil {
-			continue
-		}
-		defer l.Close()
-		if ports = append(ports, strconv.Itoa(l.Addr().(*net.TCPAddr).Port)); len(ports) == n {
-			return ports, nil
-		}
+func freePorts(n int) (ports []string, err error) {
+	numbers, release, err := testport.Reserve(n)
+	for _, port := range numbers {
+		reservations.Store(port, release)
+		ports = append(ports, strconv.Itoa(port))
 	}
-	return nil, fmt.Errorf("there are no %d free ports", n)
+	return ports, err
 }
 
 // FreeAddress returns a free address of this machine, for a server that a test stops and starts

@@ -1,47 +1,78 @@
 package testport
 
 import (
+	"fmt"
 	"math/rand/v2"
 	"net"
 	"slices"
 	"strconv"
-	"sync"
-	"sync/atomic"
 	"testing"
 )
 
-// A port that a test has received looks free until its server starts. So a process tries each port
-// once before it repeats any, in an order that differs from other processes'.
-var (
-	order = sync.OnceValue(func() []int { return rand.Perm(12000) })
-	tried atomic.Uint32
-)
-
-// Free returns ports of 127.0.0.1 that were free when it looked. Systems take the ports of outgoing
+// Reserve returns ports of 127.0.0.1 that were free when it looked. Systems take the ports of outgoing
 // connections from 32768 on. Such a connection could occupy the port of a server that is down, so
-// the ports are lower.
-func Free(t testing.TB, n int) (ports []int) {
-	t.Helper()
+// the ports are lower. No other test gets them before release is called or this process ends.
+func Reserve(n int) (ports []int, release func(), err error) {
+	var held locks
 	for range 1000 {
-		l, err := net.Listen("tcp", "127.0.0.1:"+strconv.Itoa(20000+order()[int(tried.Add(1))%len(order())]))
-		if err != nil {
-			continue
+		if port := lowest + rand.IntN(12000); held.take(port) {
+			ports = append(ports, port)
 		}
-		defer l.Close()
-		if ports = append(ports, l.Addr().(*net.TCPAddr).Port); len(ports) == n {
-			return ports
+		if len(ports) == n {
+			return ports, held.release, nil
 		}
 	}
-	t.Fatalf("there are no %d free ports", n)
-	return nil
+	held.release()
+	return nil, nil, fmt.Errorf("there are no %d free ports", n)
 }
 
-// FreeBase returns a port that was free, together with the ports at these distances above it.
+const lowest, ephemeral = 20000, 32768
+
+// locks reserve ports among all processes. A port looks free while its server is down, and a node would then
+// meet another test's server at its peer's address. The lock is a UDP port, below those that servers get.
+type locks []net.PacketConn
+
+func (l *locks) take(port int) bool {
+	lock, err := net.ListenPacket("udp", address(port-(ephemeral-lowest)))
+	if err != nil {
+		return false
+	}
+	*l = append(*l, lock)
+	server, err := net.Listen("tcp", address(port))
+	if err != nil {
+		return false
+	}
+	server.Close()
+	return port < ephemeral
+}
+
+func (l *locks) release() {
+	for _, lock := range *l {
+		lock.Close()
+	}
+}
+
+func address(port int) string { return net.JoinHostPort("127.0.0.1", strconv.Itoa(port)) }
+
+// Free is Reserve until the end of a test.
+func Free(t testing.TB, n int) []int {
+	t.Helper()
+	ports, release, err := Reserve(n)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(release)
+	return ports
+}
+
+// FreeBase is like Free for one port, together with the ports at these distances above it.
 func FreeBase(t testing.TB, distances ...int) int {
 	t.Helper()
+	var held locks
+	t.Cleanup(held.release)
 	for range 1000 {
 		base := Free(t, 1)[0]
-		if slices.IndexFunc(distances, func(d int) bool { return !isFree(base + d) }) < 0 {
+		if !slices.ContainsFunc(distances, func(d int) bool { return !held.take(base + d) }) {
 			return base
 		}
 	}
@@ -49,18 +80,8 @@ func FreeBase(t testing.TB, distances ...int) int {
 	return 0
 }
 
-// isFree also reports false for the ports of outgoing connections.
-func isFree(port int) bool {
-	l, err := net.Listen("tcp", "127.0.0.1:"+strconv.Itoa(port))
-	if err != nil {
-		return false
-	}
-	l.Close()
-	return port < 32768
-}
-
 // FreeAddress is like Free for one port, and returns its address.
 func FreeAddress(t testing.TB) string {
 	t.Helper()
-	return net.JoinHostPort("127.0.0.1", strconv.Itoa(Free(t, 1)[0]))
+	return address(Free(t, 1)[0])
 }
