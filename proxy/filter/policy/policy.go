@@ -1,7 +1,6 @@
 package policy
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"regexp"
@@ -87,62 +86,82 @@ func (f *Filter) Hooks() []filter.Hook {
 	if f.cfg.Acks != "" || len(f.codecs) > 0 {
 		hooks = append(hooks, filter.OnRequest(f.checkProduce))
 	}
-	if f.names != nil {
-		refused := func(topic string) bool { return !f.names.MatchString(topic) }
-		hooks = append(hooks, filter.WithoutCreation(refused)...)
+	if dependsOnDefaults := f.ruleForValues(topicValues{partitions: unknown, replicas: unknown}) != ""; dependsOnDefaults {
+		hooks = append(hooks, filter.WithCheckedCreation(f.checkAutoCreation)...)
+	} else if f.names != nil {
+		hooks = append(hooks, filter.WithoutCreation(func(topic string) bool { return f.ruleForName(topic) != "" })...)
 	}
 	return f.clients.Limit(hooks)
 }
 
-// brokenRule is a rule that a topic in a request breaks.
-type brokenRule struct{ topic, rule string }
+// rejection is the error for one topic of a request. The zero value accepts the topic.
+type rejection struct {
+	topic   string
+	code    protocol.Code
+	message *string
+}
 
-// takeOut removes the topics that break a rule from a request. If no topic is left, it returns an
+// violation returns the rejection of a topic that breaks a rule. "" is no rule.
+func violation(topic, rule string) rejection {
+	if rule == "" {
+		return rejection{}
+	}
+	return rejection{topic, protocol.PolicyViolation, &rule}
+}
+
+// takeOut removes the topics that check rejects from a request. If no topic is left, it returns an
 // empty response. The hooks for the response later add the errors.
 func takeOut[T any](
-	x *filter.Exchange, r kmsg.Request, topics *[]T, check func(*T) (name, rule string),
+	x *filter.Exchange, r kmsg.Request, topics *[]T, check func(*T) (rejection, error),
 ) (kmsg.Response, error) {
-	var broken []brokenRule
-	*topics = slices.DeleteFunc(*topics, func(t T) bool {
-		name, rule := check(&t)
-		if rule == "" {
-			return false
+	var rejections []rejection
+	var kept []T
+	for _, t := range *topics {
+		rejected, err := check(&t)
+		switch {
+		case err != nil:
+			return nil, err
+		case rejected.code == protocol.None:
+			kept = append(kept, t)
+		default:
+			rejections = append(rejections, rejected)
+			x.Code = rejected.code
 		}
-		broken = append(broken, brokenRule{name, rule})
-		return true
-	})
-	if len(broken) == 0 {
+	}
+	if len(rejections) == 0 {
 		return nil, nil
 	}
-	x.Set(broken)
-	x.Code = protocol.PolicyViolation
-	if len(*topics) > 0 {
+	x.Set(rejections)
+	if *topics = kept; len(kept) > 0 {
 		return nil, nil
 	}
 	return r.ResponseKind(), nil
 }
 
-// addErrors adds the topics that takeOut has removed to the list of the response. newError returns
-// the element for a topic; rule becomes its error message.
-func addErrors[T any](x *filter.Exchange, list *[]T, newError func(topic string, rule *string) T) {
-	broken, _ := x.Get().([]brokenRule)
-	for i := range broken {
-		*list = append(*list, newError(broken[i].topic, &broken[i].rule))
+// addErrors adds the topics that takeOut has removed to the list of the response.
+func addErrors[T any](x *filter.Exchange, list *[]T, newError func(rejection) T) {
+	rejections, _ := x.Get().([]rejection)
+	for _, rejected := range rejections {
+		*list = append(*list, newError(rejected))
 	}
 }
 
 func (f *Filter) checkCreateTopics(x *filter.Exchange, r *kmsg.CreateTopicsRequest) (kmsg.Response, error) {
-	return takeOut(x, r, &r.Topics, func(t *kmsg.CreateTopicsRequestTopic) (name, rule string) {
-		return t.Topic, f.ruleForTopic(t)
+	rejections, err := f.checkNewTopics(x, r.Topics)
+	if err != nil {
+		return nil, err
+	}
+	return takeOut(x, r, &r.Topics, func(t *kmsg.CreateTopicsRequestTopic) (rejection, error) {
+		return rejections[t.Topic], nil
 	})
 }
 
 func addCreateTopicsErrors(x *filter.Exchange, r *kmsg.CreateTopicsResponse) error {
-	addErrors(x, &r.Topics, func(topic string, rule *string) kmsg.CreateTopicsResponseTopic {
+	addErrors(x, &r.Topics, func(rejected rejection) kmsg.CreateTopicsResponseTopic {
 		t := kmsg.NewCreateTopicsResponseTopic()
-		t.Topic = topic
-		t.ErrorCode = int16(protocol.PolicyViolation)
-		t.ErrorMessage = rule
+		t.Topic = rejected.topic
+		t.ErrorCode = int16(rejected.code)
+		t.ErrorMessage = rejected.message
 		return t
 	})
 	return nil
@@ -151,38 +170,42 @@ func addCreateTopicsErrors(x *filter.Exchange, r *kmsg.CreateTopicsResponse) err
 func (f *Filter) checkCreatePartitions(
 	x *filter.Exchange, r *kmsg.CreatePartitionsRequest,
 ) (kmsg.Response, error) {
-	return takeOut(x, r, &r.Topics, func(t *kmsg.CreatePartitionsRequestTopic) (name, rule string) {
-		return t.Topic, ruleForCount("partitions", int64(t.Count), 0, int64(f.cfg.MaxPartitions))
+	return takeOut(x, r, &r.Topics, func(t *kmsg.CreatePartitionsRequestTopic) (rejection, error) {
+		return violation(t.Topic, ruleForCount("partitions", int64(max(t.Count, 0)), 0, int64(f.cfg.MaxPartitions))), nil
 	})
 }
 
 func addCreatePartitionsErrors(x *filter.Exchange, r *kmsg.CreatePartitionsResponse) error {
-	addErrors(x, &r.Topics, func(topic string, rule *string) kmsg.CreatePartitionsResponseTopic {
+	addErrors(x, &r.Topics, func(rejected rejection) kmsg.CreatePartitionsResponseTopic {
 		t := kmsg.NewCreatePartitionsResponseTopic()
-		t.Topic = topic
-		t.ErrorCode = int16(protocol.PolicyViolation)
-		t.ErrorMessage = rule
+		t.Topic = rejected.topic
+		t.ErrorCode = int16(rejected.code)
+		t.ErrorMessage = rejected.message
 		return t
 	})
 	return nil
 }
 
 func (f *Filter) checkAlterConfigs(x *filter.Exchange, r *kmsg.AlterConfigsRequest) (kmsg.Response, error) {
-	return takeOut(x, r, &r.Resources, func(t *kmsg.AlterConfigsRequestResource) (name, rule string) {
-		for _, c := range t.Configs {
-			rule = cmp.Or(rule, f.ruleForResource(t.ResourceType, c.Name, c.Value))
+	return takeOut(x, r, &r.Resources, func(t *kmsg.AlterConfigsRequestResource) (rejection, error) {
+		if t.ResourceType != kmsg.ConfigResourceTypeTopic {
+			return rejection{}, nil
 		}
-		return t.ResourceName, rule
+		own := overrides{} // the request replaces all of them
+		for _, c := range t.Configs {
+			own[c.Name] = c.Value
+		}
+		return f.checkOverrides(x, t.ResourceName, own)
 	})
 }
 
 func addAlterConfigsErrors(x *filter.Exchange, r *kmsg.AlterConfigsResponse) error {
-	addErrors(x, &r.Resources, func(topic string, rule *string) kmsg.AlterConfigsResponseResource {
+	addErrors(x, &r.Resources, func(rejected rejection) kmsg.AlterConfigsResponseResource {
 		t := kmsg.NewAlterConfigsResponseResource()
 		t.ResourceType = kmsg.ConfigResourceTypeTopic
-		t.ResourceName = topic
-		t.ErrorCode = int16(protocol.PolicyViolation)
-		t.ErrorMessage = rule
+		t.ResourceName = rejected.topic
+		t.ErrorCode = int16(rejected.code)
+		t.ErrorMessage = rejected.message
 		return t
 	})
 	return nil
@@ -191,21 +214,21 @@ func addAlterConfigsErrors(x *filter.Exchange, r *kmsg.AlterConfigsResponse) err
 func (f *Filter) checkIncrementalAlterConfigs(
 	x *filter.Exchange, r *kmsg.IncrementalAlterConfigsRequest,
 ) (kmsg.Response, error) {
-	return takeOut(x, r, &r.Resources, func(t *kmsg.IncrementalAlterConfigsRequestResource) (name, rule string) {
-		for _, c := range t.Configs {
-			rule = cmp.Or(rule, f.ruleForResource(t.ResourceType, c.Name, c.Value))
+	return takeOut(x, r, &r.Resources, func(t *kmsg.IncrementalAlterConfigsRequestResource) (rejection, error) {
+		if t.ResourceType != kmsg.ConfigResourceTypeTopic {
+			return rejection{}, nil
 		}
-		return t.ResourceName, rule
+		return f.checkChanges(x, t.ResourceName, t.Configs)
 	})
 }
 
 func addIncrementalAlterConfigsErrors(x *filter.Exchange, r *kmsg.IncrementalAlterConfigsResponse) error {
-	addErrors(x, &r.Resources, func(topic string, rule *string) kmsg.IncrementalAlterConfigsResponseResource {
+	addErrors(x, &r.Resources, func(rejected rejection) kmsg.IncrementalAlterConfigsResponseResource {
 		t := kmsg.NewIncrementalAlterConfigsResponseResource()
 		t.ResourceType = kmsg.ConfigResourceTypeTopic
-		t.ResourceName = topic
-		t.ErrorCode = int16(protocol.PolicyViolation)
-		t.ErrorMessage = rule
+		t.ResourceName = rejected.topic
+		t.ErrorCode = int16(rejected.code)
+		t.ErrorMessage = rejected.message
 		return t
 	})
 	return nil

@@ -1,70 +1,100 @@
 package policy
 
 import (
+	"cmp"
 	"fmt"
 	"strconv"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// The functions of this file return the rule that something breaks, or "".
+// The configs on which the rule for retention depends.
+const (
+	retentionConfig = "retention.ms"
+	cleanupConfig   = "cleanup.policy"
+)
 
-func (f *Filter) ruleForTopic(t *kmsg.CreateTopicsRequestTopic) string {
-	partitions := int64(t.NumPartitions)
-	replication := int64(t.ReplicationFactor)
+// unknown is the count with which a request asks for the cluster's default, and with which a
+// response withholds it.
+const unknown = -1
+
+// overrides are the configs that a topic sets itself. A nil value sets nothing.
+type overrides map[string]*string
+
+// topicValues is what is known of a topic. An unknown value breaks every rule that depends on it,
+// so a topic that passes needs no lookup of the cluster's defaults.
+type topicValues struct {
+	partitions, replicas int64
+	own                  overrides
+	inherited            map[string]*string
+}
+
+func requestedValues(t *kmsg.CreateTopicsRequestTopic) topicValues {
+	v := topicValues{partitions: int64(t.NumPartitions), replicas: int64(t.ReplicationFactor), own: overrides{}}
 	if len(t.ReplicaAssignment) > 0 {
-		partitions = int64(len(t.ReplicaAssignment))
-		replication = int64(len(t.ReplicaAssignment[0].Replicas))
+		v.partitions = int64(len(t.ReplicaAssignment))
+		v.replicas = int64(len(t.ReplicaAssignment[0].Replicas))
 	}
-	c := &f.cfg
-	if f.names != nil && !f.names.MatchString(t.Topic) {
-		return fmt.Sprintf("A topic's name must match %s.", c.Names)
+	for _, c := range t.Configs {
+		v.own[c.Name] = c.Value
 	}
-	rule := ruleForCount("partitions", partitions, int64(c.MinPartitions), int64(c.MaxPartitions))
-	if rule != "" {
-		return rule
-	}
-	rule = ruleForCount("replicas", replication, int64(c.MinReplication), int64(c.MaxReplication))
-	if rule != "" {
-		return rule
-	}
-	for _, s := range t.Configs {
-		if rule := f.ruleForSetting(s.Name, s.Value); rule != "" {
-			return rule
-		}
+	return v
+}
+
+// The functions below return the rule that something breaks, or "".
+
+func (f *Filter) ruleForName(name string) string {
+	if f.names != nil && !f.names.MatchString(name) {
+		return fmt.Sprintf("A topic's name must match %s.", f.cfg.Names)
 	}
 	return ""
 }
 
-// ruleForCount checks the number of a topic's partitions or replicas. The cluster's default, -1, is
-// unknown to the proxy and breaks no rule.
+func (f *Filter) ruleForValues(v topicValues) string {
+	c := &f.cfg
+	return cmp.Or(
+		ruleForCount("partitions", v.partitions, int64(c.MinPartitions), int64(c.MaxPartitions)),
+		ruleForCount("replicas", v.replicas, int64(c.MinReplication), int64(c.MaxReplication)),
+		f.ruleForRetention(v),
+	)
+}
+
 func ruleForCount(what string, n, least, most int64) string {
 	switch {
-	case n < 0:
+	case least <= 1 && most == 0: // every topic complies
+	case n == unknown:
+		return fmt.Sprintf("The number of %s is limited, and the cluster's default is unreadable. Specify the number.", what)
 	case n < least:
-		return fmt.Sprintf("A topic must have at least %d %s.", least, what)
+		return fmt.Sprintf("A topic must have at least %d %s, not %d.", least, what, n)
 	case most > 0 && n > most:
-		return fmt.Sprintf("A topic must have at most %d %s.", most, what)
+		return fmt.Sprintf("A topic must have at most %d %s, not %d.", most, what, n)
 	}
 	return ""
 }
 
-// ruleForResource checks a setting of a resource. Only the settings of topics have rules.
-func (f *Filter) ruleForResource(resource kmsg.ConfigResourceType, name string, value *string) string {
-	if resource != kmsg.ConfigResourceTypeTopic {
-		return ""
-	}
-	return f.ruleForSetting(name, value)
-}
-
-// ruleForSetting checks a setting of a topic.
-func (f *Filter) ruleForSetting(name string, value *string) string {
-	if name != "retention.ms" || value == nil || f.cfg.MaxRetentionMs == 0 {
-		return ""
-	}
-	n, err := strconv.ParseInt(*value, 10, 64)
-	if err == nil && (n < 0 || n > f.cfg.MaxRetentionMs) { // -1 keeps records forever
-		return fmt.Sprintf("retention.ms must be at most %d.", f.cfg.MaxRetentionMs)
+// ruleForRetention checks a topic's own retention.ms, or else the inherited one if the topic deletes
+// by it. Every compacted topic inherits one, which has no effect.
+func (f *Filter) ruleForRetention(v topicValues) string {
+	most := f.cfg.MaxRetentionMs
+	cleanup := cmp.Or(v.own[cleanupConfig], v.inherited[cleanupConfig])
+	switch own, inherited := v.own[retentionConfig], v.inherited[retentionConfig]; {
+	case most == 0:
+	case own != nil:
+		if !isWithin(*own, most) {
+			return fmt.Sprintf("retention.ms must be at most %d.", most)
+		}
+	case cleanup != nil && !strings.Contains(*cleanup, "delete"):
+	case inherited == nil:
+		return fmt.Sprintf("retention.ms must be at most %d, and the cluster's default is unreadable. Set retention.ms.", most)
+	case !isWithin(*inherited, most):
+		return fmt.Sprintf("retention.ms must be at most %d, but the cluster's default is %s. Set retention.ms.", most, *inherited)
 	}
 	return ""
+}
+
+// isWithin reports whether a retention has a limit that is at most this one. -1 keeps records forever.
+func isWithin(retention string, most int64) bool {
+	n, err := strconv.ParseInt(strings.TrimSpace(retention), 10, 64)
+	return err == nil && n >= 0 && n <= most
 }
