@@ -49,6 +49,26 @@ func TestCheckExaminesTheChain(t *testing.T) {
 	}
 }
 
+func TestShadowGetsNoPlaintext(t *testing.T) {
+	const leaks = fatal + "would get the plaintext"
+	shadow := func(keys string) string { return "{shadow: {upstream: ['127.0.0.1:2'], " + keys + "}}" }
+	for _, c := range [][]string{ // the message, and the filters
+		{leaks, shadow("topics: [a]"), encryptEntry(t, "topics: [b, a]")},
+		{leaks, shadow("topics: ['*']"), encryptEntry(t, "topics: [a]")},
+		{leaks, shadow("topics: ['eu.*']"), encryptEntry(t, "topics: ['*.cards']")},
+		{leaks, shadow("topics: [a]"), tenantT, encryptEntry(t, "topics: [t.a]")},
+		{leaks, tenantT, shadow("topics: [t.a]"), encryptEntry(t, "topics: [a]")},
+		{leaks, encryptEntry(t, "topics: [b]"), shadow("topics: ['*']"), encryptEntry(t, "topics: [a]")},
+		{leaks, encryptEntry(t, "topics: [a]"), shadow("topics: [a]"), encryptEntry(t, "topics: [a], headers: [h]")},
+		{"", shadow("topics: [a], plaintext: true"), encryptEntry(t, "topics: [a]")},
+		{"", encryptEntry(t, "topics: [a]"), shadow("topics: [a]")},
+		{"", encryptEntry(t, "topics: [a]"), shadow("topics: ['*']"), encryptEntry(t, "topics: [a]")},
+		{"", shadow("topics: [a, 'eu.*', '*.log']"), encryptEntry(t, "topics: [b, 'us.*.cards']")},
+	} {
+		checkWarning(t, "filters: ["+strings.Join(c[1:], ", ")+"]", c[0])
+	}
+}
+
 func TestUnmatchedPatternsFailClosed(t *testing.T) {
 	for pattern, advice := range map[string]string{
 		".*": "write ['*']", "^customers$": "write ['customers']", "customers|orders": "write ['customers', 'orders']",

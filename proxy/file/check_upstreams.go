@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"slices"
 	"sync"
 	"time"
 
@@ -31,14 +32,14 @@ type upstream struct {
 	needsLogin bool // clients cannot authenticate at these brokers themselves
 }
 
-// CheckLogins returns the error of CheckUpstreams, without the list of what could not be tested.
+// CheckLogins returns an error for each server with which the proxy cannot work. One that is down is none.
 func (s Source) CheckLogins(ctx context.Context) error {
 	f, err := s.readForCheck()
 	if err != nil {
 		return err
 	}
 	defer f.Close()
-	_, err = f.testUpstreams(ctx)
+	_, _, err = f.testUpstreams(ctx)
 	return err
 }
 
@@ -50,16 +51,16 @@ type Report struct {
 }
 
 // CheckUpstreams connects as the proxy would to the bootstrap servers of each cluster, and of its standby,
-// routes and shadows. The error has a line for each server with which the proxy cannot work. A server that
-// cannot be reached is only untested, because the check may run on another machine.
+// routes and shadows. The error has a line for each server with which the proxy cannot work, and for those
+// of a cluster that was not reached. If a cluster was reached, its other servers are only untested.
 func (s Source) CheckUpstreams(ctx context.Context) (r Report, err error) {
 	f, err := s.readForCheck()
 	if err != nil {
 		return r, err
 	}
 	defer f.Close()
-	untested, err := f.testUpstreams(ctx)
-	if err != nil {
+	untested, unreached, err := f.testUpstreams(ctx)
+	if err = errors.Join(err, joinProblems(s.Name, unreached)); err != nil {
 		return r, err
 	}
 	for _, v := range f.Clusters {
@@ -123,32 +124,43 @@ func (f *File) listUpstreams() (all []upstream) {
 	return append(all, f.shadows...)
 }
 
-// testUpstreams tests all bootstrap servers concurrently. Those that are in neither result work.
-func (f *File) testUpstreams(ctx context.Context) (untested []Problem, err error) {
+// errOnlyClientsLogIn is the result for a broker that has responded, but that the proxy cannot test further.
+var errOnlyClientsLogIn = errors.New("requires SASL, and only the proxy's clients have credentials")
+
+// testUpstreams tests all bootstrap servers concurrently. Those that are in no result work.
+func (f *File) testUpstreams(ctx context.Context) (untested, unreached []Problem, err error) {
 	type verdict struct {
-		line  int
 		fails bool
 		why   error
 	}
-	var verdicts []*verdict
+	upstreams := f.listUpstreams()
+	verdicts := make([][]verdict, len(upstreams))
 	var running sync.WaitGroup
-	for _, u := range f.listUpstreams() {
-		for _, addr := range u.Upstream {
-			v := &verdict{line: u.line}
-			verdicts = append(verdicts, v)
+	for i, u := range upstreams {
+		verdicts[i] = make([]verdict, len(u.Upstream))
+		for j, addr := range u.Upstream {
+			v := &verdicts[i][j]
 			running.Go(func() { v.fails, v.why = u.test(ctx, addr) })
 		}
 	}
 	running.Wait()
 	var failed []Problem
-	for _, v := range verdicts {
-		if v.fails {
-			failed = append(failed, Problem{v.line, v.why.Error()})
-		} else if v.why != nil {
-			untested = append(untested, Problem{v.line, v.why.Error()})
+	for i, u := range upstreams {
+		isReached := slices.ContainsFunc(verdicts[i], func(v verdict) bool { return v.why == nil || errors.Is(v.why, errOnlyClientsLogIn) })
+		for _, v := range verdicts[i] {
+			switch {
+			case v.why == nil:
+			case v.fails:
+				failed = append(failed, Problem{u.line, v.why.Error()})
+			case isReached:
+				untested = append(untested, Problem{u.line, v.why.Error()})
+			default:
+				unreached = append(unreached, Problem{u.line, fmt.Sprintf("cannot reach the cluster: %v: check the address, "+
+					"or omit --from to check only the file", v.why)})
+			}
 		}
 	}
-	return untested, joinProblems(f.source.Name, failed)
+	return untested, unreached, joinProblems(f.source.Name, failed)
 }
 
 // test returns a nil error only if the broker at addr has served a request that needs authentication.
@@ -179,7 +191,7 @@ func (u *upstream) test(ctx context.Context, addr string) (fails bool, _ error) 
 		return true, fmt.Errorf("%s requires SASL, and the proxy has no credentials: set upstream-sasl or "+
 			"security.protocol", addr)
 	case wantsLogin:
-		return false, fmt.Errorf("%s requires SASL, and only the proxy's clients have credentials", addr)
+		return false, fmt.Errorf("%s %w", addr, errOnlyClientsLogIn)
 	case isClosed || errors.Is(err, protocol.ErrMalformed) || errors.As(err, new(tls.RecordHeaderError)):
 		spoken := "plaintext"
 		if u.UpstreamTLS != nil {

@@ -159,6 +159,9 @@ func (d *decoder) createFilters(f *File, entries []filterEntry) (created []filte
 	linkChain(chain)
 	for i := range chain {
 		d.checkFilter(&chain[i])
+		if chain[i].name == "shadow" {
+			d.checkPlaintext(&chain[i], chain[i+1:])
+		}
 	}
 	return created
 }

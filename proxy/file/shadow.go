@@ -3,10 +3,12 @@ package file
 import (
 	"errors"
 	"reflect"
+	"strings"
 
 	"weir/proxy"
 	"weir/proxy/filter"
 	"weir/proxy/filter/shadow"
+	"weir/proxy/internal/glob"
 )
 
 // shadowConfig configures a filter that copies records to a second cluster. The second cluster has
@@ -15,6 +17,7 @@ type shadowConfig struct {
 	Topics        []string       `yaml:"topics"`
 	Name          string         `yaml:"name"`
 	Buffer        int            `yaml:"buffer"`
+	Plaintext     bool           `yaml:"plaintext"` // see checkPlaintext
 	Upstream      []string       `yaml:"upstream"`
 	UpstreamTLS   upstreamSwitch `yaml:"upstream-tls"`
 	UpstreamSASL  *credentials   `yaml:"upstream-sasl" security:"true"`
@@ -53,6 +56,43 @@ func newShadowFilter(d *decoder, f *File, entry filterEntry) filter.Filter {
 	}
 	f.shadows = append(f.shadows, upstream{Cluster: there, line: entry.line, needsLogin: true})
 	return created
+}
+
+// checkPlaintext reports a shadow filter that copies records before a later filter encrypts them.
+func (d *decoder) checkPlaintext(l *chainLink, later []chainLink) {
+	var c shadowConfig
+	if new(decoder).decode(l.settings, reflect.ValueOf(&c).Elem()); c.Plaintext { // d has its problems already
+		return
+	}
+	for _, e := range later {
+		if e.name != "encrypt" {
+			continue
+		}
+		between := strings.TrimSuffix(e.prefix, l.prefix)
+		moved := func(patterns []string) (all []string) { // to the names that e sees
+			for _, p := range patterns {
+				all = append(all, between+p)
+			}
+			return all
+		}
+		earlier := moved(l.encrypted)
+		if _, headers := lookup(e.settings, "headers"); headers != nil && len(headers.Content) > 0 {
+			earlier = nil // an earlier filter may encrypt only the values
+		}
+		_, topics := lookup(e.settings, "topics")
+		for _, copied := range moved(glob.Behind(l.prefix, false, c.Topics...)) {
+			for _, n := range topics.Content {
+				for _, encrypted := range glob.Behind(e.prefix, true, n.Value) {
+					isCiphertext := glob.Covers(earlier, []string{copied}) || glob.Covers(earlier, []string{encrypted})
+					if glob.MayOverlap(copied, encrypted) && !isCiphertext {
+						d.addProblem(l.line, "filter shadow: the second cluster would get the plaintext of %q, which the filter in line %d "+
+							"encrypts: move shadow after encrypt, or set plaintext: true if that is intended", n.Value, e.line)
+						return
+					}
+				}
+			}
+		}
+	}
 }
 
 // openShadow creates the filter. It ends when the file is closed.

@@ -37,3 +37,19 @@ func covers(outer, inner string) bool {
 	matches, err := path.Match(outer, inner)
 	return outer == "*" || outer == inner || err == nil && matches && isComparable
 }
+
+// MayOverlap reports whether a name may match both patterns. For two patterns with wildcards, it compares only
+// the text before the first wildcard and after the last one.
+func MayOverlap(a, b string) bool {
+	const special = `*?[]\`
+	switch {
+	case !strings.ContainsAny(a, special):
+		return covers(b, a)
+	case !strings.ContainsAny(b, special):
+		return covers(a, b)
+	}
+	headA, headB := a[:strings.IndexAny(a, special)], b[:strings.IndexAny(b, special)]
+	tailA, tailB := a[strings.LastIndexAny(a, special)+1:], b[strings.LastIndexAny(b, special)+1:]
+	return (strings.HasPrefix(headA, headB) || strings.HasPrefix(headB, headA)) &&
+		(strings.HasSuffix(tailA, tailB) || strings.HasSuffix(tailB, tailA))
+}
