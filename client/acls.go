@@ -5,6 +5,8 @@ import (
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"weir/security/acl"
 )
 
 // ACLResource is the resource of an ACL. With a nil name, or a pattern that matches several
@@ -70,30 +72,27 @@ func pascal(name string) string {
 }
 
 // ACLOperations returns the names of the operations that apply to a type of resource.
-func ACLOperations(kind kmsg.ACLResourceType) []string {
-	switch kind {
-	case kmsg.ACLResourceTypeTopic:
-		return []string{"READ", "WRITE", "CREATE", "DESCRIBE", "DELETE", "ALTER", "DESCRIBE_CONFIGS", "ALTER_CONFIGS",
-			"ALL"}
-	case kmsg.ACLResourceTypeGroup:
-		return []string{"READ", "DESCRIBE", "DELETE", "DESCRIBE_CONFIGS", "ALTER_CONFIGS", "ALL"}
-	case kmsg.ACLResourceTypeCluster:
-		return []string{"CREATE", "CLUSTER_ACTION", "DESCRIBE_CONFIGS", "ALTER_CONFIGS", "IDEMPOTENT_WRITE", "ALTER",
-			"DESCRIBE", "ALL"}
-	case kmsg.ACLResourceTypeTransactionalId:
-		return []string{"DESCRIBE", "WRITE", "TWO_PHASE_COMMIT", "ALL"}
-	case kmsg.ACLResourceTypeDelegationToken:
-		return []string{"DESCRIBE", "ALL"}
-	case kmsg.ACLResourceTypeUser:
-		return []string{"CREATE_TOKENS", "DESCRIBE_TOKENS", "ALL"}
+func ACLOperations(kind kmsg.ACLResourceType) (names []string) {
+	for _, o := range acl.Resource(kind).Operations() {
+		names = append(names, o.String())
 	}
-	return []string{"ALL"}
+	return names
 }
 
 // ACL is an entry for a resource.
 type ACL struct {
 	Resource ACLResource
 	Entry    ACLEntry
+}
+
+// CheckUseful returns an error if no request can match the ACL: see acl.Binding.CheckUseful.
+func (a ACL) CheckUseful() error {
+	b := acl.Binding{
+		Resource: acl.Resource(a.Resource.Type), Name: *a.Resource.Name, Pattern: acl.Pattern(a.Resource.Pattern),
+		Principal: a.Entry.Principal, Host: a.Entry.Host,
+		Operation: acl.Operation(a.Entry.Operation), Permission: acl.Permission(a.Entry.Permission),
+	}
+	return b.CheckUseful()
 }
 
 // DescribeACLs returns the ACLs of the resources that a filter matches.

@@ -174,7 +174,7 @@ func (c *Client) AlterCredentials(ctx context.Context, user string, set map[stri
 		if r.Err != nil {
 			e := unavailable("alterUserScramCredentials", r.Err)
 			if exception, ok := e.(*Exception); ok && r.ErrMessage != "" {
-				exception.Message = r.ErrMessage
+				exception.Message, exception.Cause = r.ErrMessage, nil // the cause has only the code
 			}
 			return e
 		}

@@ -14,6 +14,7 @@ const (
 	FollowerTag     = 10_001     // adapts replication to the link: see FollowerOptions
 	GroupHistoryTag = 10_000     // a group's rebalances: see internal/report/grouphistory
 	LogReportTag    = 10_000     // a controller.LogReport
+	LoginUsersTag   = 10_000     // the users in login modules: see SetConfiguredUsers
 	LoopMarkTag     = 0x77656972 // the proxies that a request has passed
 	MirrorTag       = 10_000     // a status.Mirror; empty in a request, where it asks for one
 	NodeUsersTag    = 5000       // the users of the nodes: see SetNodeUsers
@@ -68,6 +69,7 @@ var PrivateTags = []PrivateTag{
 	{Number: FollowerTag, Key: kmsg.Fetch, Reads: ReachesNothing, Changes: ReachesNothing, NodesOnly: true},
 	{Number: GroupHistoryTag, Key: kmsg.DescribeGroups, Reads: ReachesNamed, Changes: ReachesNothing},
 	{Number: LogReportTag, Key: kmsg.BrokerHeartbeat, Reads: ReachesNothing, Changes: ReachesAllTopics, NodesOnly: true},
+	{Number: LoginUsersTag, Key: kmsg.DescribeUserSCRAMCredentials, Reads: ReachesNodes, Changes: ReachesNothing},
 	{Number: LoopMarkTag, Key: kmsg.ApiVersions, Reads: ReachesNothing, Changes: ReachesNothing},
 	{Number: MirrorTag, Key: kmsg.DescribeCluster, Reads: ReachesAllTopics, Changes: ReachesNothing},
 	{Number: NodeUsersTag, Key: kmsg.DescribeUserSCRAMCredentials, Reads: ReachesNodes, Changes: ReachesNothing},

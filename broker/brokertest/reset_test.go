@@ -270,6 +270,7 @@ func TestFixturesWithAMistake(t *testing.T) {
 		{"groups.jsonl", `{"group":"g","config":{"share.auto.offset.reset":"first"}}`, "groups.jsonl:1: Invalid value"},
 		{"groups.jsonl", `{"group":"g","config":{"retention.ms":1}}`, "groups.jsonl:1: Unknown group config name: retention.ms"},
 		{"users.jsonl", `{"user":"a","password":"b","mechanisms":["PLAIN"]}`, `users.jsonl:1: mechanisms: want SCRAM-SHA-256 or SCRAM-SHA-512, not "PLAIN"`},
+		{"acls.jsonl", `{"principal":"User:a","operations":["read"],"topic":"sal*"}`, `acls.jsonl:1: the ACL can never match`},
 		{"acls.jsonl", `{"principal":"User:a","operations":["read"]}`, `acls.jsonl:1: want one of "topic"`},
 		{"acls.jsonl", `{"principal":"User:a","operations":["read"],"topic":"t","pattern":"match"}`, `acls.jsonl:1: `},
 		{"records/t.jsonl", "{\"value\":1}\n{\"value\":", "records/t.jsonl:2: the JSON object does not end on this line"},

@@ -131,5 +131,8 @@ func (s *Console) changeACL(k *cluster, r *http.Request) (string, error) {
 	if r.PostFormValue("action") == "delete" {
 		return "/acls?done=unacl", k.DeleteACLs(r.Context(), resource, []client.ACLEntry{entry})
 	}
+	if err := (client.ACL{Resource: resource, Entry: entry}).CheckUseful(); err != nil {
+		return "", invalid("Nothing was changed, because %s.", safe(err.Error()))
+	}
 	return "/acls?done=acl", k.CreateACLs(r.Context(), resource, []client.ACLEntry{entry})
 }

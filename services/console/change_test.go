@@ -228,6 +228,7 @@ func TestUsersAndACLs(t *testing.T) {
 	s.contains(s.post("/acls", 200, rule...), "The ACL was added.", "User:ada", "deny read",
 		"topic with prefix pay")
 	s.contains(s.post("/acls", 422, "permission", "allow", "resource", "topic", "pattern", "literal"), "Enter a principal")
+	s.contains(s.post("/acls", 422, append(rule, "host", "any")...), "the ACL can never match", "or * for all")
 	s.contains(s.post("/acls", 200, append(rule, "action", "delete")...), "The ACL was deleted.", "No ACLs yet")
 }
 
@@ -241,7 +242,12 @@ func TestUserOfTheBrokers(t *testing.T) {
 		brokertest.Set("sasl.enabled.mechanisms", "SCRAM-SHA-512"),
 		brokertest.Set("sasl.mechanism.inter.broker.protocol", "SCRAM-SHA-512"),
 		brokertest.Set("listener.name.sasl_plaintext.scram-sha-512.sasl.jaas.config", login))
-	s.contains(s.get("/users", 200), "The brokers authenticate to each other as admin")
+	s.contains(s.get("/users", 200), "The brokers authenticate to each other as admin", "admin SCRAM-SHA-512 configured in listener.name.")
+	s.contains(s.post("/users/new", 422, "name", "admin ", "password", "other"), "Change the password of admin ?", "User admin already exists.")
+	s.post("/users/new", 200, "name", "admin", "password", "hush", "replace", "1")
+	const config = "the password in listener.name.sasl_plaintext.scram-sha-512.sasl.jaas.config"
+	s.contains(s.get("/users/delete?name=admin", 400), config)
+	s.contains(s.post("/users", 422, "name", "admin", "mechanisms", "SCRAM-SHA-256, SCRAM-SHA-512"), config, "admin SCRAM-SHA-256, SCRAM-SHA-512")
 }
 
 // A foreign web page can send a form through the browser of a user.

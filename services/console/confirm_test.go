@@ -180,7 +180,7 @@ func TestConfirmationNeedsItsObject(t *testing.T) {
 		s.get(path, 404)
 	}
 	const name = " a&b "
-	s.post("/users/new", 200, "name", name, "password", "secret")
+	s.post("/users/new", 200, "name", name, "password", "secret", "replace", "1") // keeps the spaces
 	s.contains(s.open("/users/delete?name="+url.QueryEscape(name))(200), "The user was deleted.", "No users yet")
 }
 

@@ -203,7 +203,7 @@ var functions = template.FuncMap{
 	"plural": func(n any, what string) string { return plural(reflect.ValueOf(n).Int(), what) },
 	"safe":   safe, "iso": iso, "since": since, "sentence": sentence,
 	"clock": func(t time.Time) string { return t.UTC().Format("2006-01-02 15:04:05.000") },
-	"ids":   ids, "age": client.Age,
+	"ids":   ids, "age": client.Age, "join": strings.Join,
 	"isTopic": func(name string) bool { return client.CheckTopicName(name) == nil },
 }
 

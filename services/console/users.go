@@ -3,67 +3,56 @@ package console
 import (
 	"net/http"
 	"net/url"
-	"slices"
 	"strings"
 
 	"weir/client"
 )
 
-type userRow struct{ Name, Mechanisms string }
-
 type usersPage struct {
 	form
 	Nodes    []string // the users as which the brokers log in to each other
-	Rows     []userRow
+	Rows     []client.User
 	Headings []heading
 }
 
-var userColumns = []column[userRow]{
-	textColumn("name", "User", func(u *userRow) string { return u.Name }),
-	textColumn("mechanisms", "SASL mechanisms", func(u *userRow) string { return u.Mechanisms }),
+var userColumns = []column[client.User]{
+	textColumn("name", "User", func(u *client.User) string { return u.Name }),
+	textColumn("mechanisms", "SASL mechanisms", func(u *client.User) string { return strings.Join(u.Mechanisms, ", ") }),
 }
 
 func (s *Console) users(k *cluster, r *http.Request, f form) (*page, error) {
-	all, err := k.DescribeCredentials(r.Context(), nil)
+	all, err := k.Users(r.Context())
 	if err != nil {
 		return nil, err
 	}
-	p := &usersPage{form: f, Nodes: k.NodeUsers(r.Context())}
-	for _, credentials := range all {
-		var names []string
-		for _, c := range credentials.Credentials {
-			name, _, _ := strings.Cut(c, "=")
-			names = append(names, name)
-		}
-		p.Rows = append(p.Rows, userRow{credentials.Name, strings.Join(names, ", ")})
-	}
-	slices.SortFunc(p.Rows, func(a, b userRow) int { return strings.Compare(a.Name, b.Name) })
+	p := &usersPage{form: f, Nodes: k.NodeUsers(r.Context()), Rows: all}
 	p.Headings = sortRows(r, "sort", p.Rows, userColumns)
 	shown := &page{Template: "users", Title: "Users", Section: "users", Data: p}
 	// The notice names only a user of the list, so that an address cannot bring text of its own.
 	changed := r.URL.Query().Get("of")
-	known := slices.ContainsFunc(p.Rows, func(row userRow) bool { return row.Name == changed })
-	if known && r.URL.Query().Get("done") == "user" {
+	if client.FindUser(all, changed) != nil && r.URL.Query().Get("done") == "user" {
 		shown.Notice = "The password of " + safe(changed) + " was set."
 	}
 	return shown, nil
 }
 
 func (s *Console) confirmUserDeletion(k *cluster, r *http.Request) (*page, error) {
-	list, err := s.users(k, r, form{})
+	u, err := k.findUser(r, r.URL.Query().Get("name"))
 	if err != nil {
 		return nil, err
 	}
-	for _, u := range list.Data.(*usersPage).Rows {
-		if u.Name == r.URL.Query().Get("name") {
-			q := &question{Text: "Delete user " + safe(u.Name) + "?",
-				Details: []string{"Its clients can no longer authenticate with " + u.Mechanisms + ". Its ACLs and quotas remain."},
-				Confirm: confirmation{Action: "/users", Button: "Delete the user", Danger: true, Cancel: "/users",
-					Fields: url.Values{"name": {u.Name}, "mechanisms": {u.Mechanisms}}}}
-			return q.page("users"), nil
-		}
+	if u == nil {
+		return nil, notFound("This user does not exist.")
 	}
-	return nil, notFound("This user does not exist.")
+	if err := u.CheckDeletion(); err != nil {
+		return nil, invalid("%s", sentence(err.Error()))
+	}
+	mechanisms := strings.Join(u.Mechanisms, ", ")
+	q := &question{Text: "Delete user " + safe(u.Name) + "?",
+		Details: []string{"Its clients can no longer authenticate with " + mechanisms + ". Its ACLs and quotas remain."},
+		Confirm: confirmation{Action: "/users", Button: "Delete the user", Danger: true, Cancel: "/users",
+			Fields: url.Values{"name": {u.Name}, "mechanisms": {mechanisms}}}}
+	return q.page("users"), nil
 }
 
 // scramIterations is Kafka's default.
@@ -89,44 +78,48 @@ type passwordPage struct {
 func (s *Console) showPassword(k *cluster, r *http.Request, f form) (*page, error) {
 	p := &passwordPage{form: f, Name: r.URL.Query().Get("name")}
 	if f.Values != nil {
-		p.Name = f.Value("name")
+		p.Name = submittedUser(r)
 	}
-	var err error
-	if p.Replace, err = k.hasPassword(r, p.Name); err != nil {
+	u, err := k.findUser(r, p.Name)
+	if err != nil {
 		return nil, err
 	}
 	title := "New user"
-	if p.Replace {
+	if p.Replace = u != nil; p.Replace {
 		title = "New password"
 		p.Nodes = k.NodeUsers(r.Context())
 	}
 	return &page{Template: "password", Title: title, Section: "users", Data: p}, nil
 }
 
-func (c *cluster) hasPassword(r *http.Request, name string) (bool, error) {
+// findUser returns nil if no user has the name.
+func (c *cluster) findUser(r *http.Request, name string) (*client.User, error) {
 	if name == "" {
-		return false, nil
+		return nil, nil
 	}
-	all, err := c.DescribeCredentials(r.Context(), nil)
-	for _, credentials := range all {
-		if credentials.Name == name {
-			return true, err
-		}
+	all, err := c.Users(r.Context())
+	return client.FindUser(all, name), err
+}
+
+// submittedUser returns the name in the password form. A typed one is trimmed, as in the form for ACLs.
+func submittedUser(r *http.Request) string {
+	if r.PostFormValue("replace") != "" {
+		return r.PostFormValue("name")
 	}
-	return false, err
+	return strings.TrimSpace(r.PostFormValue("name"))
 }
 
 // setPassword sets the password of a user. The form must say that it replaces one, because clients
 // that use the old password can no longer log in.
 func (s *Console) setPassword(k *cluster, r *http.Request) (string, error) {
-	name := r.PostFormValue("name")
+	name := submittedUser(r)
 	password := r.PostFormValue("password")
 	if name == "" || password == "" {
 		return "", invalid("Enter a user name and a password.")
 	}
 	if r.PostFormValue("replace") == "" {
 		// A user who may not see others can still set passwords.
-		if exists, err := k.hasPassword(r, name); exists {
+		if u, err := k.findUser(r, name); u != nil {
 			return "", invalid("User %s already exists. Its password was not changed.", safe(name))
 		} else if err != nil && !client.IsDenied(err) {
 			return "", err

@@ -11,8 +11,8 @@ import (
 // DescribeUserScramCredentials (50), v0. Answered by any broker (KIP-554).
 //
 // Needs: DESCRIBE on Cluster.
-// Differs from Kafka: users come in the order of the request, or sorted. A tagged field names the
-// users as which nodes authenticate to each other.
+// Differs from Kafka: users come in the order of the request, or sorted. Tagged fields name the
+// users in the broker's login modules, and those as which nodes authenticate to each other.
 
 // scramCost estimates the memory for a user in the response, without the name.
 const scramCost = 250
@@ -29,6 +29,7 @@ func describeUserScramCredentials(
 	}
 	resp.ErrorMessage = new(string) // "", as in Kafka
 	protocol.SetNodeUsers(resp, s.NodeUsers)
+	protocol.SetConfiguredUsers(resp, s.configuredUsers())
 	img := s.Image()
 	times := map[string]int{}
 	cost := 0
@@ -57,6 +58,13 @@ func describeUserScramCredentials(
 		resp.Results = append(resp.Results, describeSCRAMUser(img, user, times[user] > 1))
 	}
 	return resp, nil
+}
+
+func (s *Server) configuredUsers() []protocol.ConfiguredUser {
+	if s.LoginUsers == nil {
+		return nil
+	}
+	return s.LoginUsers()
 }
 
 // noSCRAMUsers refuses a client without permission. As in Kafka, the response has an entry without

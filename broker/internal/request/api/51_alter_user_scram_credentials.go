@@ -1,6 +1,8 @@
 package api
 
 import (
+	"slices"
+
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/protocol"
@@ -10,7 +12,8 @@ import (
 // AlterUserScramCredentials (51), v0. Answered by the controller; every broker forwards (KIP-554).
 //
 // Needs: ALTER on Cluster.
-// Differs from Kafka: users come in the order of the request.
+// Differs from Kafka: users come in the order of the request. A user in the broker's login module
+// cannot be deleted (UNACCEPTABLE_CREDENTIAL), because the password there would become valid again.
 
 func alterUserScramCredentials(
 	s *Server, c *Call, q *kmsg.AlterUserSCRAMCredentialsRequest,
@@ -44,5 +47,35 @@ func alterUserScramCredentials(
 	if !s.mayCluster(c.Session, acl.Alter) {
 		return refuse(protocol.ClusterAuthorizationFailed), nil
 	}
-	return forward(s, s.forwardTimeout(), q, refuse)
+	q, err := copyRequest(q)
+	if err != nil {
+		return nil, err
+	}
+	kept := keepConfiguredUsers(q, s.configuredUsers())
+	return respondLater(s.Log, func() Response {
+		got, err := submit[*kmsg.AlterUserSCRAMCredentialsResponse](s.Controller, s.forwardTimeout(), q)
+		if err != nil {
+			return refuse(s.submitErrorCode(err))
+		}
+		got.Results = append(got.Results, kept...)
+		return got
+	}), nil
+}
+
+// keepConfiguredUsers removes the users from a request that it must not delete, and returns their results.
+func keepConfiguredUsers(
+	q *kmsg.AlterUserSCRAMCredentialsRequest, configured []protocol.ConfiguredUser,
+) (results []kmsg.AlterUserSCRAMCredentialsResponseResult) {
+	for _, u := range configured {
+		before := len(q.Deletions)
+		q.Deletions = slices.DeleteFunc(q.Deletions, func(d kmsg.AlterUserSCRAMCredentialsRequestDeletion) bool { return d.Name == u.Name })
+		if len(q.Deletions) == before {
+			continue
+		}
+		q.Upsertions = slices.DeleteFunc(q.Upsertions, func(c kmsg.AlterUserSCRAMCredentialsRequestUpsertion) bool { return c.Name == u.Name })
+		results = append(results, kmsg.AlterUserSCRAMCredentialsResponseResult{
+			User: u.Name, ErrorCode: int16(protocol.UnacceptableCredential), ErrorMessage: text(u.DeletionError().Error()),
+		})
+	}
+	return results
 }

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"weir/config"
+	"weir/protocol"
 	"weir/security"
 	"weir/security/connect"
 	"weir/security/jaas"
@@ -29,8 +30,9 @@ type mechanisms struct {
 
 type mechanism struct {
 	begin    func() sasl.Exchange
-	reauthMs int64      // connections.max.reauth.ms
-	keys     oauth.Keys // nil: the mechanism needs none
+	reauthMs int64                   // connections.max.reauth.ms
+	keys     oauth.Keys              // nil: the mechanism needs none
+	user     protocol.ConfiguredUser // the zero value: the login module has no SCRAM user
 }
 
 // close stops the updates of the keys that are not among those of other. other may be nil.
@@ -147,7 +149,7 @@ func (r *reader) open(ctx context.Context, name string, old *mechanisms) (mechan
 	if err != nil {
 		return none, err
 	}
-	return mechanism{begin: scram.Begin}, nil
+	return mechanism{begin: scram.Begin, user: protocol.ConfiguredUser{Name: store.own, Mechanism: name, Config: r.modulePlace(name)}}, nil
 }
 
 var supported = []string{
@@ -244,17 +246,25 @@ func (r *reader) modulePlace(mechanism string) string {
 	if s := r.l.logins.cfg.Settings; s.IsSet(full) {
 		return full + " (" + s.Origin(full) + ")"
 	}
+	if _, isDynamic := r.get(strings.ToLower(mechanism) + ".sasl.jaas.config"); isDynamic {
+		return full
+	}
 	return r.l.logins.cfg.File
 }
 
 // openOAuth opens OAUTHBEARER. Unless the settings name Kafka's validator, tokens are not checked,
-// and a client can log in as any user.
+// and a client can log in as any user. Nobody who has configured keys wants that by default.
 func (r *reader) openOAuth(
 	ctx context.Context, module jaas.Module, handler string, old *mechanisms,
 ) (mechanism, error) {
 	none := mechanism{}
+	keysURL, _ := ofOAuth(r.get)("sasl.oauthbearer.jwks.endpoint.url")
 	switch class := handler[strings.LastIndexByte(handler, '.')+1:]; {
 	case class == "OAuthBearerValidatorCallbackHandler":
+	case handler == "" && (keysURL != "" || module.Options["oauth.jwks.endpoint.uri"] != ""): // the option is Strimzi's
+		return none, fmt.Errorf("OAUTHBEARER has a JWKS URL but no validator, so it would accept unsigned tokens for any user: "+
+			"set listener.name.%s.oauthbearer.sasl.server.callback.handler.class="+
+			"org.apache.kafka.common.security.oauthbearer.OAuthBearerValidatorCallbackHandler", strings.ToLower(r.l.endpoint.Name))
 	case handler == "", class == "OAuthBearerUnsecuredValidatorCallbackHandler":
 		u, err := oauth.NewUnsecured(module.Options, r.nowMs)
 		if err != nil {

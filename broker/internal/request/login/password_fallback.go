@@ -198,14 +198,22 @@ func (x *Logins) isNode(id protocol.UUID) bool {
 // NodeUsers returns the users with a SCRAM password as which this node logs in to other nodes.
 func (x *Logins) NodeUsers() []string {
 	var users []string
-	for _, c := range append(slices.Clip(x.nodes.controllers), x.nodes.brokers) {
-		if c == nil {
-			continue
-		}
-		if p, ok := c.Mechanism.(*passwordLogin); ok && strings.HasPrefix(p.Mechanism, "SCRAM") &&
-			!slices.Contains(users, p.User) {
+	for _, p := range x.scramLogins() {
+		if !slices.Contains(users, p.User) {
 			users = append(users, p.User)
 		}
 	}
 	return users
+}
+
+func (x *Logins) scramLogins() (all []*passwordLogin) {
+	for _, c := range append(slices.Clip(x.nodes.controllers), x.nodes.brokers) {
+		if c == nil {
+			continue
+		}
+		if p, ok := c.Mechanism.(*passwordLogin); ok && strings.HasPrefix(p.Mechanism, "SCRAM") {
+			all = append(all, p)
+		}
+	}
+	return all
 }

@@ -3,10 +3,13 @@ package login
 import (
 	"crypto/rand"
 	"encoding/base64"
+	"maps"
+	"slices"
 	"strings"
 	"sync"
 
 	"weir/controller"
+	"weir/protocol"
 	"weir/security/jaas"
 	"weir/security/sasl"
 )
@@ -17,7 +20,8 @@ import (
 // In Kafka, the brokers' own user must be in the metadata, where kafka-storage stores it when it
 // formats the directory. Nodes of Weir log in to each other before they have metadata. So a
 // listener accepts the user name and the password of its ScramLoginModule until the metadata has a
-// credential for that user. This user is also the first administrator of a new cluster.
+// credential for that user. This user is also the first administrator of a new cluster. Its stored
+// credentials cannot be deleted, because that would revive a replaced password: see ConfiguredUsers.
 type store struct {
 	x         *Logins
 	mechanism string
@@ -39,6 +43,24 @@ func (x *Logins) store(mechanism string, module jaas.Module) (*store, error) {
 	s.ownKey, err = sasl.NewCredential(mechanism, module.Options["password"], newSalt(),
 		sasl.MinIterations)
 	return s, err
+}
+
+// ConfiguredUsers returns the users in this node's SCRAM login modules: those of its listeners, and those with
+// which it authenticates to other nodes, whose listeners usually have the same module.
+func (x *Logins) ConfiguredUsers() (users []protocol.ConfiguredUser) {
+	for _, name := range slices.Sorted(maps.Keys(x.listeners)) {
+		if offered := x.listeners[name].sasl.Load(); offered != nil {
+			for _, m := range offered.all {
+				if m.user.Name != "" {
+					users = append(users, m.user)
+				}
+			}
+		}
+	}
+	for _, p := range x.scramLogins() {
+		users = append(users, protocol.ConfiguredUser{Name: p.User, Mechanism: p.Mechanism, Config: p.place})
+	}
+	return users
 }
 
 // newSalt returns a random salt.

@@ -126,6 +126,13 @@ func (s *Session) AddACLs(ctx context.Context, p Permission) error {
 				strings.Join(client.ACLOperations(resources[0].Type), ", "))
 		}
 	}
+	for _, r := range resources {
+		for _, entry := range p.entries(operations, r) {
+			if err := (client.ACL{Resource: r, Entry: entry}).CheckUseful(); err != nil {
+				return fmt.Errorf("nothing was changed, because %w", err)
+			}
+		}
+	}
 	added := []aclRow{}
 	for _, r := range resources {
 		entries := p.entries(operations, r)

@@ -25,11 +25,11 @@ func TestACLs(t *testing.T) {
 		columns+"     PATTERN  HOST\nUser:alice  ALLOW       READ       TOPIC     orders   LITERAL  *\n"+
 		"User:alice  ALLOW       WRITE      TOPIC     orders   LITERAL  *\n"+
 		"User:alice  ALLOW       READ       GROUP     billing  LITERAL  *\n")
-	sh.want(add(Permission{User: "Group:ops", Operations: []string{"describe-configs", "AlterConfigs"}, Deny: true,
+	sh.want(add(Permission{User: "User:opal", Operations: []string{"describe-configs", "AlterConfigs"}, Deny: true,
 		Resources: Resources{Topics: []string{"ord"}, Prefixed: true}}), "SERVER: 2 ACLs added\n\n"+
 		"PRINCIPAL  PERMISSION  OPERATION         RESOURCE  NAME  PATTERN   HOST\n"+
-		"Group:ops  DENY        DESCRIBE_CONFIGS  TOPIC     ord   PREFIXED  *\n"+
-		"Group:ops  DENY        ALTER_CONFIGS     TOPIC     ord   PREFIXED  *\n")
+		"User:opal  DENY        DESCRIBE_CONFIGS  TOPIC     ord   PREFIXED  *\n"+
+		"User:opal  DENY        ALTER_CONFIGS     TOPIC     ord   PREFIXED  *\n")
 	for _, c := range []struct {
 		p    Permission
 		want string
@@ -39,6 +39,8 @@ func TestACLs(t *testing.T) {
 		{Permission{User: "a", Operations: []string{"read"}}, "specify a resource"},
 		{Permission{User: "a", Operations: []string{"read"}, Resources: Resources{Cluster: true}}, "READ does not apply"},
 		{Permission{User: "a", Operations: []string{"read"}, Resources: Resources{Topics: []string{"o-*"}}}, "add --prefixed"},
+		{Permission{User: "Group:ops", Operations: []string{"all"}, Resources: Resources{Cluster: true}}, "can never match"},
+		{Permission{User: "a", Operations: []string{"read"}, Resources: Resources{Topics: []string{"orders", "a b"}}}, "can never match"},
 	} {
 		if got := add(c.p); !strings.HasPrefix(got, "error: ") || !strings.Contains(got, c.want) {
 			t.Errorf("%+v: got %s, want %s", c.p, got, c.want)

@@ -11,20 +11,13 @@ import (
 	"weir/internal/text/quantity"
 )
 
-// userRow is a user in the list.
-type userRow struct {
-	Name       string   `json:"name"`
-	Mechanisms []string `json:"mechanisms"`
-	Brokers    bool     `json:"brokers,omitempty"` // the brokers log in to each other as this user
-}
-
 // ShowUsers prints all users, or the user that the arguments name, as ShowTopics does for topics.
 func (s *Session) ShowUsers(ctx context.Context, args []string) error {
 	all, err := s.listUsers(ctx)
 	if err != nil {
 		return err
 	}
-	name, err := pickName(args, func(name string) bool { return findUser(all, name) != nil })
+	name, err := pickName(args, func(name string) bool { return client.FindUser(all, name) != nil })
 	if err != nil {
 		return err
 	}
@@ -33,57 +26,40 @@ func (s *Session) ShowUsers(ctx context.Context, args []string) error {
 	}
 	t := table{title: s.Server + ": " + quantity.Of(len(all), "user") + " with a password", values: all,
 		columns: []string{"USER", "LOGS IN WITH"}, empty: "To add a user, run: " + s.commandLine("users", "add", "alice")}
-	if slices.ContainsFunc(all, func(u userRow) bool { return u.Brokers }) {
+	if slices.ContainsFunc(all, func(u client.User) bool { return u.Brokers || u.Config != "" }) {
 		t.columns = append(t.columns, "NOTE")
 	}
 	for _, u := range all {
 		row := []string{u.Name, strings.Join(u.Mechanisms, ", ")}
 		if u.Brokers {
 			row = append(row, "the brokers log in to each other as this user")
+		} else if u.Config != "" {
+			row = append(row, "configured in "+u.Config)
 		}
 		t.rows = append(t.rows, row)
 	}
 	return s.print(t)
 }
 
-func findUser(all []userRow, name string) *userRow {
-	if i := slices.IndexFunc(all, func(u userRow) bool { return u.Name == name }); i >= 0 {
-		return &all[i]
-	}
-	return nil
-}
-
 // listUsers returns all users by name.
-func (s *Session) listUsers(ctx context.Context) ([]userRow, error) {
-	all, err := s.DescribeCredentials(ctx, nil)
+func (s *Session) listUsers(ctx context.Context) ([]client.User, error) {
+	all, err := s.Users(ctx)
 	if err != nil {
 		return nil, s.explainRefusal(err, "Describe")
 	}
-	nodes := s.Client.NodeUsers(ctx)
-	users := []userRow{}
-	for _, c := range all {
-		u := userRow{Name: c.Name, Mechanisms: []string{}, Brokers: slices.Contains(nodes, c.Name)}
-		for _, text := range c.Credentials {
-			mechanism, _, _ := strings.Cut(text, "=") // the number of iterations follows
-			u.Mechanisms = append(u.Mechanisms, mechanism)
-		}
-		slices.Sort(u.Mechanisms)
-		users = append(users, u)
-	}
-	slices.SortFunc(users, func(a, b userRow) int { return strings.Compare(a.Name, b.Name) })
-	return users, nil
+	return all, nil
 }
 
 // showUser prints what a user may do. Users without a password can have ACLs too: they log in with
 // a certificate, for example.
-func (s *Session) showUser(ctx context.Context, all []userRow, name string) error {
+func (s *Session) showUser(ctx context.Context, all []client.User, name string) error {
 	acls, err := s.listACLs(ctx, client.ACLResource{Type: anyType, Pattern: anyPattern})
 	unchecked := errors.Is(err, errUnchecked)
 	if err != nil && !unchecked {
 		return err
 	}
 	acls = slices.DeleteFunc(acls, func(a aclRow) bool { return a.Principal != principal(name) })
-	found := findUser(all, name)
+	found := client.FindUser(all, name)
 	if found == nil && len(acls) == 0 {
 		return s.noUser(name)
 	}
@@ -116,12 +92,11 @@ func (s *Session) SetPassword(ctx context.Context, name string, replace bool, fr
 	if err != nil {
 		return err
 	}
-	// The first user of a cluster has a password in sasl.jaas.config, and none in the list until it is set.
-	found, isNode := findUser(all, name), slices.Contains(s.Client.NodeUsers(ctx), name)
+	found := client.FindUser(all, name)
 	switch {
 	case name == "":
 		return errors.New("the user name must not be empty")
-	case found == nil && replace && !isNode:
+	case found == nil && replace:
 		return s.noUser(name)
 	case found != nil && !replace:
 		return fmt.Errorf("user %s already exists at %s: %s changes the password", name,
@@ -153,7 +128,7 @@ func (s *Session) SetPassword(ctx context.Context, name string, replace bool, fr
 			return s.explainRefusal(err, "Alter")
 		}
 	}
-	if isNode {
+	if found != nil && found.Brokers {
 		fmt.Fprintf(s.Err, "Note: the brokers authenticate to each other as user %s. Running brokers are not "+
 			"affected. Before you restart a broker, change the password in its sasl.jaas.config too.\n", name)
 	}
@@ -181,14 +156,13 @@ func (s *Session) deleteUsers(ctx context.Context, names []string) error {
 	}
 	var failed []error
 	for _, name := range names {
-		found := findUser(all, name)
-		switch {
-		case found == nil:
+		found := client.FindUser(all, name)
+		if found == nil {
 			failed = append(failed, s.noUser(name))
 			continue
-		case found.Brokers:
-			failed = append(failed, fmt.Errorf("user %s was not deleted, because the brokers at %s authenticate to "+
-				"each other as this user", name, s.Server))
+		}
+		if err := found.CheckDeletion(); err != nil {
+			failed = append(failed, err)
 			continue
 		}
 		if !s.DryRun {

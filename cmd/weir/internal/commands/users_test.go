@@ -112,16 +112,24 @@ func TestUsersLogIn(t *testing.T) {
 	dry.DryRun = true
 	dry.want(dry.try("", func(ctx context.Context, s *Session) error { return s.SetPassword(ctx, "admin", true, Secret{}) }),
 		"SERVER: password of user admin would be changed\n")
-	if text := sh.try("hush\n", func(ctx context.Context, s *Session) error {
+	if text := sh.try("new\n", func(ctx context.Context, s *Session) error {
 		return s.SetPassword(ctx, "admin", false, Secret{})
+	}); !strings.Contains(text, "user admin already exists") {
+		t.Errorf("the configured user is added again:\n%s", text)
+	}
+	if text := sh.try("hush\n", func(ctx context.Context, s *Session) error {
+		return s.SetPassword(ctx, "admin", true, Secret{})
 	}); !strings.Contains(text, "the brokers authenticate to each other as user admin") {
 		t.Errorf("no note about the user of the brokers:\n%s", text)
 	}
 	sh.want(as("ada").try("", func(ctx context.Context, s *Session) error { return s.ShowUsers(ctx, nil) }),
 		"SERVER: 2 users with a password\n\nUSER   LOGS IN WITH                  NOTE\nada    SCRAM-SHA-256, SCRAM-SHA-512\n"+
 			"admin  SCRAM-SHA-256, SCRAM-SHA-512  the brokers log in to each other as this user\n")
-	sh.want(sh.try("", func(ctx context.Context, s *Session) error { return s.DeleteUsers(ctx, []string{"admin"}) }),
-		"error: user admin was not deleted, because the brokers at SERVER authenticate to each other as this user\n")
+	if text := dry.try("", func(ctx context.Context, s *Session) error {
+		return s.DeleteUsers(ctx, []string{"admin"})
+	}); !strings.Contains(text, "cannot delete user admin, because it could then authenticate with the password in listener.name.") {
+		t.Errorf("the configured user would be deleted:\n%s", text)
+	}
 	sh.want(sh.try("", func(ctx context.Context, s *Session) error { return s.ShowACLs(ctx, nil, Resources{}) }),
 		"error: authorization is disabled, because the brokers have no authorizer.class.name, so all operations are allowed\n")
 }
