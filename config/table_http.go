@@ -18,7 +18,7 @@ var httpTable = []Setting{
 		Doc: "The Kafka listeners whose authentication applies to all HTTP ports. A caller must " +
 			"satisfy one of them. Default: the strictest client listeners."},
 	{Name: "http.hosts", Type: List, Honoured: true, Weir: true, Rule: &hostNames,
-		Doc: "Additional host names of the HTTP listener. IP addresses, localhost, the machine's " +
+		Doc: "Additional host names of all HTTP ports. IP addresses, localhost, the machine's " +
 			"name and the hosts of listeners are always allowed."},
 	{Name: "http.listeners", Type: List, Default: "HTTP://127.0.0.1:8092", Honoured: true,
 		Weir: true, Rule: &httpListeners,

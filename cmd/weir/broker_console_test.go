@@ -246,7 +246,7 @@ func TestConsoleCertificate(t *testing.T) {
 			t.Fatal(err)
 		}
 		// The cluster id ends a trace that has logged in.
-		err := trace.Run(t.Context(), trace.Options{Consoles: []string{server}, ClusterID: "another", File: file}, io.Discard, io.Discard)
+		err := trace.Run(t.Context(), trace.Options{Consoles: []string{server}, ClusterID: "another", File: file, SendsKey: true}, io.Discard, io.Discard)
 		if !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v", name, err)
 		}

@@ -18,7 +18,7 @@ func certificateCommand(p process) *cobra.Command {
 		Use:   "certificate [HOST]...",
 		Short: "Generate TLS certificates for tests, and configs that use them",
 		Long: `Generate a keystore for a broker that clients reach at HOST, and properties files for the broker and
-its clients. HOST defaults to localhost.
+its clients. HOST defaults to localhost, and that broker listens only on loopback.
 
 All files are written to one directory, together with the certificate authority (CA) that signs the
 certificates. Run the command again for each further broker or user: it reuses the CA. Anyone who

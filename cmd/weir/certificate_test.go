@@ -24,6 +24,10 @@ func TestCertificate(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	published, err := os.ReadFile(filepath.Join(certs, "kafka-2.example.com.properties"))
+	if !strings.HasPrefix(string(settings), "listeners=SSL://localhost:9093\n") || !strings.HasPrefix(string(published), "listeners=SSL://:9093\n") {
+		t.Errorf("only the second broker must listen on all interfaces (%v):\n%s\n%s", err, settings, published)
+	}
 	strict := strings.Replace(string(settings), "ssl.client.auth=requested", "ssl.client.auth=required", 1)
 	for text, clients := range map[string]map[string]bool{
 		string(settings): {"client": true, "alice": true},

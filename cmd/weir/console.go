@@ -19,7 +19,7 @@ func consoleCommand(p process) *cobra.Command {
 	var f clusterFlags
 	var listen, registry, clusters, file string
 	var hosts []string
-	var readOnly bool
+	var readOnly, sharesCredentials bool
 	c := &cobra.Command{
 		Use:   "console",
 		Short: "Serve the web console for a cluster",
@@ -27,7 +27,8 @@ func consoleCommand(p process) *cobra.Command {
 address that the command prints.
 
 A Weir broker serves the same console itself. If the cluster requires authentication, the console
-asks you to log in, unless --command-config has credentials.
+asks you to log in, unless --command-config has credentials. Beyond loopback, those need
+--share-credentials.
 
 The file of --config takes a broker's configs console.url, console.oidc.*, console.schema.*,
 http.ssl.* and http.trusted.proxies.
@@ -57,6 +58,7 @@ With --clusters, the console shows several clusters. The file's keys are the nam
 	flags.StringVar(&registry, "schema-registry", "", "decode records with the schema registry at this `URL`")
 	flags.StringVar(&clusters, "clusters", "", "show the clusters listed in this YAML `file`")
 	flags.BoolVar(&readOnly, "read-only", false, "reject all changes")
+	addShareFlag(c, &sharesCredentials)
 	c.RunE = func(c *cobra.Command, _ []string) error {
 		obeyMemoryLimit()
 		httpmemory.SetStandalone()
@@ -82,10 +84,15 @@ With --clusters, the console shows several clusters. The file's keys are the nam
 		}
 		server := web.Config{AnyPort: !c.Flags().Changed("listen"), Hosts: hosts, HostsAre: "the --hosts flag",
 			Name: "the console", Log: slog.New(slog.NewTextHandler(p.err, nil))}
-		if err := services.ConfigureConsole(file, listen, all, &server); err != nil {
+		if err := services.ConfigureConsole(file, listen, sharesCredentials, all, &server); err != nil {
 			return err
 		}
 		return interruptible(func(ctx context.Context) error { return services.RunConsole(ctx, p.out, all, server) })
 	}
 	return c
+}
+
+func addShareFlag(c *cobra.Command, shares *bool) {
+	c.Flags().BoolVar(shares, "share-credentials", false,
+		"let anonymous callers on other machines act with the credentials of --command-config")
 }

@@ -23,7 +23,7 @@ Configs have the same names as Confluent's, such as consumer.request.timeout.ms.
 properties file, environment variables (KAFKA_REST_HOST_NAME sets host.name), --set and the other
 flags, in increasing order of precedence.`,
 		Example: `  weir rest --bootstrap-server kafka:9092
-  weir rest -b kafka:9093 --command-config client.properties --listen 0.0.0.0:8082
+  weir rest -b kafka:9093 --command-config client.properties
   weir rest kafka-rest.properties`,
 		Args: cobra.MaximumNArgs(1),
 	}
@@ -37,6 +37,7 @@ flags, in increasing order of precedence.`,
 	flags.StringVar(&f.Listen, "listen", "127.0.0.1:8082", "serve the API at `host:port`")
 	flags.StringVar(&f.Registry, "schema-registry", "http://localhost:8081",
 		"use the schema registry at this `URL`")
+	addShareFlag(c, &f.SharesCredentials)
 	c.RunE = func(c *cobra.Command, args []string) error {
 		obeyMemoryLimit()
 		httpmemory.SetStandalone()

@@ -12,6 +12,7 @@ import (
 func traceCommand(p process) *cobra.Command {
 	var f clusterFlags
 	var id, addresses string
+	var sendsKey bool
 	c := &cobra.Command{
 		Use:   "trace",
 		Short: "Show a client's requests live",
@@ -39,7 +40,8 @@ are sent to another host over plain HTTP only if --at has an http:// address.`,
 				} else if _, err := from.Load(); err != nil { // prints the file's warnings
 					return err
 				}
-				return trace.Run(ctx, trace.Options{Consoles: consoles, ClusterID: clusterID, ClientID: id, File: from.File}, p.out, p.err)
+				options := trace.Options{Consoles: consoles, ClusterID: clusterID, ClientID: id, File: from.File, SendsKey: sendsKey}
+				return trace.Run(ctx, options, p.out, p.err)
 			})
 		},
 	}
@@ -48,5 +50,7 @@ are sent to another host over plain HTTP only if --at has an http:// address.`,
 	c.Flags().StringVar(&id, "client-id", "", "show only clients with this `client.id`")
 	c.Flags().StringVar(&addresses, "at", "127.0.0.1:8092",
 		"the `address` of the broker's console, which the broker prints when it is ready; or a comma-separated list")
+	c.Flags().BoolVar(&sendsKey, "send-key", false,
+		"upload the private key of --command-config to the console's login form, if TLS cannot present the certificate")
 	return c
 }

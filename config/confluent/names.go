@@ -17,7 +17,7 @@ var registryEffects = effects{
 		"inter.instance.headers.whitelist",
 		"schema.compatibility.level", "avro.compatibility.level", "mode.mutability", "dek.registry.topic",
 		"authentication.method", "authentication.realm", "authentication.roles",
-		"http.trusted.proxies",
+		"http.trusted.proxies", "http.hosts", "metadata.encoder.secret",
 		"authentication.skip.paths", "access.control.allow.origin", "access.control.allow.methods",
 		"ssl.", "listener.name.https.ssl.", "kafkastore.",
 		"confluent.schema.registry.authorizer.class", "confluent.topic.acl.super.users", "super.users",

@@ -35,6 +35,8 @@ type Registry struct {
 	// Web pages of these origins may use the registry with these methods. No methods stand for the
 	// usual ones.
 	Origins, Methods []string
+	Hosts            []string // further names of this registry, for browsers
+	HasEncoderSecret bool     // Confluent's registry would encrypt sensitive metadata
 
 	Client   Settings      // of the Kafka client, by Kafka's names
 	Patience time.Duration // how long to wait for the brokers at the start
@@ -83,6 +85,8 @@ func ReadRegistry(s Settings) (*Registry, error) {
 		SuperUsers:       readSuperUsers(s),
 		AllowEveryone:    s["allow.everyone.if.no.acl.found"],
 		Origins:          s.List("access.control.allow.origin"),
+		Hosts:            s.List("http.hosts"),
+		HasEncoderSecret: s["metadata.encoder.secret"] != "",
 		Methods:          s.List("access.control.allow.methods"),
 	}
 	_, r.PrincipalRules = ReadPrincipalRules(s, demand.Registry)

@@ -5,6 +5,8 @@ import (
 	"net/http"
 	"net/netip"
 	"net/url"
+	"os"
+	"slices"
 	"strings"
 
 	"weir/internal/text/weburl"
@@ -14,17 +16,21 @@ import (
 // this server. Such a page can send requests, but their Origin is the page's own. It can also make
 // its host name resolve to the address of this server, and then read the responses. In that case,
 // Host contains a name that does not belong to this server. An IP address in Host is always safe.
-func guard(names []string, option string, anyHost bool, next http.Handler) http.Handler {
+func guard(c Config, next http.Handler) http.Handler {
 	ours := map[string]bool{"localhost": true}
-	for _, n := range names {
-		ours[strings.ToLower(n)] = true
+	machine, _ := os.Hostname() // without one, the other names remain
+	for _, name := range slices.Concat(c.Hosts, c.Addresses, c.SecuredAddresses, []string{machine}) {
+		if host := hostOf(name); host != "" && !isAddress(host) {
+			ours[host] = true
+		}
 	}
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		host := hostOf(r.Host)
-		if !anyHost && !ours[host] && !isAddress(host) {
+		mayBeRebound := c.ChecksBrowsers && strings.Contains(host, ".") && isFromBrowser(r) && !isInvited(r)
+		if (!c.AnyHost || mayBeRebound) && !ours[host] && !isAddress(host) {
 			message := "This server does not accept the host name " + host + ". "
-			if option != "" {
-				message += "Add it to " + option + ", or use the IP address."
+			if c.HostsAre != "" {
+				message += "Add it to " + c.HostsAre + ", or use the IP address."
 			} else {
 				message += "Use the IP address."
 			}
@@ -38,6 +44,15 @@ func guard(names []string, option string, anyHost bool, next http.Handler) http.
 		w.Header().Set("X-Content-Type-Options", "nosniff")
 		next.ServeHTTP(w, r)
 	})
+}
+
+// isFromBrowser reports whether a request has a header that a web page cannot remove. Over plain HTTP, a GET
+// has neither Origin nor Sec-Fetch-*, and a page in Firefox can replace the values of the others. Node.js's
+// fetch has Accept-Language too, but also Sec-Fetch-Mode, which a browser sends only with Sec-Fetch-Site.
+func isFromBrowser(r *http.Request) bool {
+	has := func(name string) bool { return r.Header[name] != nil }
+	return has("Origin") || has("Sec-Fetch-Site") || strings.Contains(r.UserAgent(), "Gecko") ||
+		has("Accept-Language") && !has("Sec-Fetch-Mode")
 }
 
 // sameOrigin reports whether a page was loaded from this server. Its origin must have the host and

@@ -1,6 +1,7 @@
 package web
 
 import (
+	"context"
 	"net/http"
 	"slices"
 	"strings"
@@ -36,8 +37,15 @@ func allowOrigins(c Config, next http.Handler) http.Handler {
 			w.WriteHeader(http.StatusNoContent)
 			return
 		}
-		r = r.Clone(r.Context())
+		_, from, _ := strings.Cut(origin, "://")
+		r = r.Clone(context.WithValue(r.Context(), invitedKey{}, !strings.EqualFold(from, r.Host)))
 		r.Header.Del("Origin") // the request counts as one of a page of this server
 		next.ServeHTTP(w, r)
 	})
 }
+
+type invitedKey struct{}
+
+// isInvited reports whether a request comes from a page of another server that Config.Origins allows. Such a
+// page gains nothing by a host name of its own.
+func isInvited(r *http.Request) bool { return r.Context().Value(invitedKey{}) == true }

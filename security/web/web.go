@@ -48,13 +48,16 @@ type Config struct {
 	// AnyPort makes the server use a free port if the port in Addresses is in use. With AnyPort,
 	// Start returns no errors: if it cannot listen, it logs the reason, and there are no pages.
 	AnyPort bool
-	// Hosts are host names that clients may use for this server, in addition to IP addresses and
-	// localhost.
+	// Hosts are host names that clients may use for this server, in addition to IP addresses, localhost,
+	// the machine's name and the names in the addresses.
 	Hosts []string
 	// HostsAre says in an error message where users add a host name: "the flag --hosts".
 	HostsAre string
 	// AnyHost accepts every name on addresses that other machines can reach.
 	AnyHost bool
+	// ChecksBrowsers excepts the requests of browsers for names with dots from AnyHost, because a
+	// foreign page can own such a name.
+	ChecksBrowsers bool
 	// Origins are other servers, such as https://app:3000, whose web pages may use this one. "*"
 	// stands for all.
 	Origins []string
@@ -147,7 +150,8 @@ func route(pages []Page) http.Handler {
 
 func (s *Server) serve(c Config, l net.Listener, pages http.Handler, secured bool) {
 	address := l.Addr().(*net.TCPAddr)
-	guarded := guard(c.Hosts, c.HostsAre, c.AnyHost && !address.IP.IsLoopback(), pages)
+	c.AnyHost = c.AnyHost && !address.IP.IsLoopback()
+	guarded := guard(c, pages)
 	all := newConnections(cmp.Or(c.MaxConnections, maxConnections), cmp.Or(c.Budget, budget.Process()))
 	server := &http.Server{
 		Handler:     openMemory(c.Log).Serve(c.Proxies.resolve(allowOrigins(c, guarded))),

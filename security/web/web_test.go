@@ -90,7 +90,7 @@ func TestAnyHost(t *testing.T) {
 	next := http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {})
 	for any, want := range map[bool]int{true: 200, false: http.StatusMisdirectedRequest} {
 		w := &status{header: http.Header{}, code: 200}
-		guard(nil, "", any, next).ServeHTTP(w, &http.Request{Host: "proxy.monitoring.svc", Header: http.Header{}})
+		guard(Config{AnyHost: any}, next).ServeHTTP(w, &http.Request{Host: "proxy.monitoring.svc", Header: http.Header{}})
 		if w.code != want {
 			t.Errorf("any host %v: %d", any, w.code)
 		}
@@ -98,6 +98,35 @@ func TestAnyHost(t *testing.T) {
 	url := start(t, Config{Addresses: []string{"127.0.0.1:0"}, AnyHost: true}).URLs()[0]
 	if code, _ := get(t, url+"/page", "evil.example", ""); code != http.StatusMisdirectedRequest {
 		t.Errorf("on loopback: %d", code)
+	}
+}
+
+func TestChecksBrowsers(t *testing.T) {
+	c := Config{AnyHost: true, ChecksBrowsers: true, Hosts: []string{"known.example"}, Origins: []string{"http://ui.example"}}
+	handler := allowOrigins(c, guard(c, http.HandlerFunc(func(http.ResponseWriter, *http.Request) {})))
+	chromium := http.Header{"User-Agent": {"Mozilla/5.0 (X11) AppleWebKit/537.36 (KHTML, like Gecko)"}}
+	for _, x := range []struct {
+		name, host string
+		header     http.Header
+		want       int
+	}{
+		{"Chromium", "evil.example:8081", chromium, 421},
+		{"disguised Firefox", "evil.example", http.Header{"User-Agent": {"curl"}, "Accept-Language": {""}}, 421},
+		{"change", "evil.example", http.Header{"Origin": {"http://evil.example"}}, 421},
+		{"HTTPS", "evil.example", http.Header{"Sec-Fetch-Site": {"same-origin"}, "Sec-Fetch-Mode": {"cors"}}, 421},
+		{"known name", "Known.example.:8081", chromium, 200},
+		{"container", "registry:8081", chromium, 200},
+		{"address", "192.0.2.1:8081", chromium, 200},
+		{"allowed origin", "registry.example", http.Header{"Origin": {"http://ui.example"}, "Accept-Language": {"en"}}, 200},
+		{"curl", "registry.example", http.Header{"User-Agent": {"curl/8"}}, 200},
+		{"PowerShell", "registry.example", http.Header{"User-Agent": {"Mozilla/5.0 (Windows NT 10.0) PowerShell/7.4"}}, 200},
+		{"Node.js", "registry.example", http.Header{"Accept-Language": {"*"}, "Sec-Fetch-Mode": {"cors"}}, 200},
+	} {
+		w := &status{header: http.Header{}, code: 200}
+		handler.ServeHTTP(w, &http.Request{Host: x.host, Header: x.header})
+		if w.code != x.want {
+			t.Errorf("%s: got status %d, want %d", x.name, w.code, x.want)
+		}
 	}
 }
 

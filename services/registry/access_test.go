@@ -193,6 +193,29 @@ func TestFixedModes(t *testing.T) {
 	}
 }
 
+func TestRejectsSensitive(t *testing.T) {
+	s := httptest.NewServer(New(Config{Store: &memory{state: state.New(map[schema.Type]schema.Format{schema.Avro: avro.Format{}})}, RejectsSensitive: true}))
+	defer s.Close()
+	const secret, named, plain = `{"properties":{"pin":"1"},"sensitive":["pin"]}`, `{"sensitive":["pin"]}`, `{"properties":{"pin":"1"}}`
+	for _, step := range []struct {
+		request [3]string
+		want    int
+	}{
+		{[3]string{"POST", "/subjects/a/versions", `{"schema":"\"int\"","metadata":` + secret + `}`}, 422},
+		{[3]string{"PUT", "/config/a", `{"overrideMetadata":` + secret + `}`}, 422},
+		{[3]string{"PUT", "/config/a", `{"defaultMetadata":` + named + `}`}, 200},
+		{[3]string{"PUT", "/config/a", `{"overrideMetadata":` + plain + `}`}, 422},
+		{[3]string{"POST", "/subjects/a/versions", `{"schema":"\"int\"","metadata":` + plain + `}`}, 422},
+		{[3]string{"GET", "/subjects/a/versions", ""}, 404},
+		{[3]string{"POST", "/subjects/b/versions", `{"schema":"\"int\"","metadata":` + plain + `}`}, 200},
+	} {
+		status, answer := sendAs(t, s, "", step.request)
+		if status != step.want || status == 422 && !strings.Contains(answer, "metadata.encoder.secret") {
+			t.Errorf("%s: got %d %s, want %d", step.request, status, answer, step.want)
+		}
+	}
+}
+
 // TestForwardedLogin checks that the leader gets the login of the client, and the client the answer
 // of the leader.
 func TestForwardedLogin(t *testing.T) {

@@ -3,6 +3,7 @@ package registry
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 
 	"weir/internal/net/httpmemory"
@@ -103,6 +104,24 @@ func (s *server) register(q *request) (any, error) {
 	})
 }
 
+// checkSensitive returns an error if one of the metadata has a value for a property that one of them calls sensitive.
+func (s *server) checkSensitive(all ...*state.Metadata) error {
+	if !s.RejectsSensitive {
+		return nil
+	}
+	all = slices.DeleteFunc(all, func(m *state.Metadata) bool { return m == nil })
+	for _, m := range all {
+		for _, name := range m.Sensitive {
+			if slices.ContainsFunc(all, func(other *state.Metadata) bool { return other.Properties[name] != "" }) {
+				return &state.Error{Code: 42201, Message: fmt.Sprintf("Cannot store the sensitive metadata property %q: "+
+					"metadata.encoder.secret asks for encryption, but Weir would store plain text. Send metadata without "+
+					"the property, or remove metadata.encoder.secret", name)}
+			}
+		}
+	}
+	return nil
+}
+
 // formatFor returns the format of a registration's response. Confluent's clients that send descriptors
 // cache the response's schema by its id, and their deserializers cannot parse text.
 func (q *request) formatFor(sent state.Version) string {
@@ -120,7 +139,10 @@ func (s *server) registerWith(
 	var got *state.Registration
 	var text string
 	err := s.change(q, "RegisterSchema", func(all *state.State) (records []state.Record, err error) {
-		if got, records, err = decide(all); err == nil && got.Completed {
+		if got, records, err = decide(all); err == nil && len(records) > 0 {
+			err = s.checkSensitive(got.Metadata)
+		}
+		if err == nil && got.Completed {
 			text, err = all.Render(got.Version, format)
 		}
 		return records, err

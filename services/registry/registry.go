@@ -51,6 +51,8 @@ type Config struct {
 	Prepare func(context.Context) error
 	// FixedModes refuses changes of modes (mode.mutability=false).
 	FixedModes bool
+	// RejectsSensitive rejects sensitive metadata, which the user expects to be stored encrypted.
+	RejectsSensitive bool
 
 	// Forwards sends requests to the leader. Nil stands for a client without settings.
 	Forwards *http.Client

@@ -75,6 +75,9 @@ func (s *server) changeConfig(q *request) (any, error) {
 	var c *state.Config
 	err = s.change(q, "UpdateConfig", func(all *state.State) (records []state.Record, err error) {
 		c, records, err = all.ChangeConfig(q.subject(), change, removed...)
+		if err == nil && (change.DefaultMetadata != nil || change.OverrideMetadata != nil) {
+			err = s.checkSensitive(c.DefaultMetadata, c.OverrideMetadata)
+		}
 		return records, err
 	})
 	if err != nil {

@@ -170,3 +170,22 @@ func TestStoredSecurityClassIsReported(t *testing.T) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }
+
+func TestKeysNeedValidator(t *testing.T) {
+	const own, java = "listener.name.sasl_plaintext.oauthbearer.", "org.apache.kafka.common.security.oauthbearer.OAuthBearer"
+	const url = "sasl.oauthbearer.jwks.endpoint.url=file:///keys.json"
+	for more, fails := range map[string]bool{
+		"": false, url: true, own + url: true, "listener.name.other." + url: false,
+		url + " " + own + "sasl.server.callback.handler.class=" + java + "UnsecuredValidatorCallbackHandler": false,
+	} {
+		x, _, err := open(t, "", "listeners=SASL_PLAINTEXT://127.0.0.1:0 security.inter.broker.protocol=SASL_PLAINTEXT "+
+			"sasl.enabled.mechanisms=OAUTHBEARER sasl.mechanism.inter.broker.protocol=OAUTHBEARER "+more,
+			own+"sasl.jaas.config="+java+`LoginModule required unsecuredLoginStringClaim_sub="broker";`)
+		if err == nil {
+			x.Close()
+		}
+		if fails != (err != nil) || fails && !strings.Contains(err.Error(), "set "+own+"sasl.server.callback.handler.class=") {
+			t.Errorf("%q: got %v, want it to fail: %t", more, err, fails)
+		}
+	}
+}

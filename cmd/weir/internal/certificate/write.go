@@ -12,6 +12,7 @@ import (
 
 	"weir/internal/sys/workdir"
 	"weir/internal/text/lazyregexp"
+	"weir/internal/text/weburl"
 )
 
 // File is a file that Write has created.
@@ -83,7 +84,11 @@ type writer struct {
 func (w *writer) writeBroker(hosts []string) {
 	store := w.writeStore(hosts[0], hosts, "key and certificate of the broker at "+strings.Join(hosts, ", "))
 	address := net.JoinHostPort(hosts[0], "9093")
-	w.write(hosts[0]+".properties", "configuration of that broker", fmt.Sprintf(`listeners=SSL://:9093
+	bound := ":9093"
+	if weburl.IsLoopback(hosts[0]) { // enabling TLS must not publish a broker
+		bound = address
+	}
+	w.write(hosts[0]+".properties", "configuration of that broker", fmt.Sprintf(`listeners=SSL://%s
 advertised.listeners=SSL://%s
 security.inter.broker.protocol=SSL
 ssl.keystore.type=PEM
@@ -92,7 +97,7 @@ ssl.truststore.type=PEM
 ssl.truststore.location=%s
 # To accept only clients with a certificate, set this to "required".
 ssl.client.auth=requested
-`, address, escape(store), escape(filepath.Join(w.dir, authorityFile))))
+`, bound, address, escape(store), escape(filepath.Join(w.dir, authorityFile))))
 }
 
 // writeUser writes the key store of a user, and a properties file for the user's clients.

@@ -46,7 +46,20 @@ func newEntry(s *config.Static, log *slog.Logger) (e *entry, err error) {
 
 func (e *entry) hasAuthorizer() bool { return e.settings.String("authorizer.class.name") != "" }
 
-const trustedProxies = "http.trusted.proxies"
+const (
+	trustedProxies = "http.trusted.proxies"
+	hostsConfig    = "http.hosts"
+)
+
+// hosts returns the host names that all HTTP ports of the broker accept.
+func (e *entry) hosts() []string {
+	names := e.settings.List(hostsConfig)
+	listeners, _ := config.Listeners(e.settings) // broker.Start reports the error
+	for _, l := range listeners {
+		names = append(names, l.Host, l.AdvertisedHost)
+	}
+	return names
+}
 
 func readProxies(items []string) (web.Proxies, error) {
 	proxies, err := web.ParseProxies(items)
@@ -121,7 +134,7 @@ func (e *entry) warnOfTrust(prefix string, get security.Setting, listener string
 // secure sets the addresses, TLS and proxies of the port whose configs have a prefix.
 func (e *entry) secure(c *web.Config, prefix string) error {
 	c.Addresses, c.SecuredAddresses = e.settings.HTTPAddresses(prefix+"listeners"), e.settings.HTTPSAddresses(prefix+"listeners")
-	c.Proxies, c.Audit = e.proxies, e.audit
+	c.Proxies, c.Audit, c.Hosts = e.proxies, e.audit, e.hosts()
 	web.WarnIfUnverified(e.log, confluent.ReadTLS(e.settings.Below(prefix)).Lookup, c.Addresses)
 	if len(c.SecuredAddresses) == 0 {
 		return nil

@@ -9,7 +9,6 @@ import (
 	"net"
 	"net/http"
 	"net/http/pprof"
-	"os"
 	"slices"
 	"strings"
 
@@ -167,8 +166,7 @@ func serveBroker(s *config.Static, b *Embedded, log *slog.Logger) (_ *web.Server
 	if b.entry, err = newEntry(s, log); err != nil {
 		return nil, err
 	}
-	c := web.Config{AnyPort: !s.IsSet("http.listeners"), Hosts: s.List("http.hosts"),
-		HostsAre: "the config http.hosts", Name: "the console and metrics", Log: log}
+	c := web.Config{AnyPort: !s.IsSet("http.listeners"), HostsAre: "the config " + hostsConfig, Name: "the console and metrics", Log: log}
 	if err := b.entry.secure(&c, "http."); err != nil {
 		b.siteErr, c.SecuredAddresses = fmt.Errorf("http.listeners: %w", err), nil
 		log.Error("this broker serves no health checks or metrics over HTTPS", "error", b.siteErr.Error())
@@ -176,13 +174,6 @@ func serveBroker(s *config.Static, b *Embedded, log *slog.Logger) (_ *web.Server
 	if p := b.entry.Policy(); (p.EncryptsSecrets() || p.NeedsCertificate) && !allLoopback(c.Addresses) && s.HasRole("broker") {
 		log.Warn("the console does not use TLS, so its users' passwords and keys can be read on the network: use an "+
 			"HTTPS address", "http.listeners", s.String("http.listeners"))
-	}
-	listeners, _ := config.Listeners(s) // broker.Start reports the error
-	for _, l := range listeners {
-		c.Hosts = append(c.Hosts, l.Host, l.AdvertisedHost)
-	}
-	if name, err := os.Hostname(); err == nil {
-		c.Hosts = append(c.Hosts, name)
 	}
 	for _, address := range slices.Concat(c.Addresses, c.SecuredAddresses) {
 		if host, _, _ := net.SplitHostPort(address); !web.IsLoopback(host) {

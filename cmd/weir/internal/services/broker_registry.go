@@ -46,6 +46,7 @@ func (b *Embedded) openRegistry(s *config.Static, environ []string, log *slog.Lo
 		return err
 	}
 	warnOfIgnored(log, settings)
+	settings.Hosts = append(settings.Hosts, b.entry.hosts()...)
 	e, method := b.entry, loginMethod(settings.Login, settings.OAuth)
 	if err := e.checkDemands(demand.Registry, registryPrefix, method); err != nil {
 		return err

@@ -6,7 +6,6 @@ import (
 	"io"
 	"net"
 	"net/http"
-	"os"
 	"slices"
 	"strings"
 
@@ -15,8 +14,8 @@ import (
 	"weir/services/console"
 )
 
-// ConfigureConsole applies --config and --listen of weir console to its clusters and its server.
-func ConfigureConsole(file, listen string, all []console.Config, server *web.Config) error {
+// ConfigureConsole applies --config, --listen and --share-credentials of weir console to its clusters and its server.
+func ConfigureConsole(file, listen string, sharesCredentials bool, all []console.Config, server *web.Config) error {
 	site, err := readConsoleFile(file, listen, server)
 	if err != nil {
 		return err
@@ -25,7 +24,17 @@ func ConfigureConsole(file, listen string, all []console.Config, server *web.Con
 		return fmt.Errorf("%s: console.oidc.issuer.url requires a login, but the console would admit everybody: use "+
 			"a --command-config with SASL and without credentials, or remove console.oidc.*", file)
 	}
-	for i := range all {
+	for i, c := range all {
+		lends := !c.NeedsLogin() && (hasIdentity(c.Client) || hasRegistryIdentity(c.Client))
+		if lends && !sharesCredentials {
+			source := "--command-config"
+			if c.Cluster != "" {
+				source = "the command-config of cluster " + c.Cluster
+			}
+			if err := checkLending(source, *server, site.clientAuth); err != nil {
+				return err
+			}
+		}
 		all[i].URL, all[i].OIDC, all[i].SchemaFiles = site.url, site.oidc, site.files
 	}
 	return nil
@@ -55,10 +64,6 @@ func openConsole(all []console.Config) (p pages, shown string, err error) {
 func RunConsole(ctx context.Context, out io.Writer, all []console.Config, pageConfig web.Config) error {
 	address := slices.Concat(pageConfig.Addresses, pageConfig.SecuredAddresses)[0]
 	host, _, _ := net.SplitHostPort(address)
-	pageConfig.Hosts = append(pageConfig.Hosts, host)
-	if name, err := os.Hostname(); err == nil {
-		pageConfig.Hosts = append(pageConfig.Hosts, name)
-	}
 	for i := range all {
 		all[i].Log = pageConfig.Log
 		if all[i].Cluster != "" {

@@ -22,6 +22,8 @@ type consoleSite struct {
 	url   string
 	oidc  *openid.Provider
 	files map[string]*records.File
+
+	clientAuth string // http.ssl.client.auth of weir console
 }
 
 // readConsoleSite reads those configs, and lets the server accept the URL's host.
@@ -117,7 +119,9 @@ func readConsoleFile(file, listen string, server *web.Config) (site consoleSite,
 	if err != nil {
 		return site, fmt.Errorf("cannot serve HTTPS with the configs http.ssl.* of --config: %w", err)
 	}
-	return readConsoleSite(get, server)
+	site, err = readConsoleSite(get, server)
+	site.clientAuth, _ = get("http.ssl.client.auth")
+	return site, err
 }
 
 // checkConsoleConfig rejects a config that would have no effect, so that a typo leaves nothing open.
@@ -137,13 +141,11 @@ func checkConsoleConfig(name string, isSecured bool) error {
 
 // warnIfWeaker logs in which ways a standalone console is less protected than its cluster.
 func warnIfWeaker(c console.Config, isClearText bool) {
-	protocol := strings.ToUpper(c.Client["security.protocol"])
-	hasKey := c.Client["ssl.keystore.location"] != "" || c.Client["ssl.keystore.key"] != ""
 	switch {
-	case !c.NeedsLogin() && (strings.HasPrefix(protocol, "SASL") || protocol == "SSL" && hasKey):
+	case !c.NeedsLogin() && hasIdentity(c.Client):
 		c.Log.Warn("everybody who can open the console acts with its credentials: to make users log in, use SASL " +
 			"without sasl.jaas.config or sasl.username")
-	case protocol == "SASL_SSL" && hasKey:
+	case strings.EqualFold(c.Client["security.protocol"], "SASL_SSL") && hasKey(c.Client, ""):
 		c.Log.Warn("the console presents its own certificate to the brokers for all users")
 	}
 	if c.NeedsLogin() && isClearText {

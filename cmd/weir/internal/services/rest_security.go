@@ -19,16 +19,16 @@ import (
 )
 
 // resolveSecurity takes the configs of weir rest's port and authentication out of all. kafka has the
-// configs of its Kafka clients.
-func (s *RESTSetup) resolveSecurity(all, kafka client.Properties, environ []string) (err error) {
+// configs of its Kafka clients. If it is not "", privateFile has credentials that anonymous callers on other machines must not get.
+func (s *RESTSetup) resolveSecurity(all, kafka client.Properties, privateFile string, environ []string) (err error) {
 	own := confluent.Settings{"authentication.method": s.settings.String(restMethod)}
 	for name, value := range all {
 		own[name] = strings.TrimSpace(value)
 	}
 	rules, _ := confluent.ReadPrincipalRules(own, demand.REST)
 	maps.DeleteFunc(all, func(name, _ string) bool {
-		return strings.HasPrefix(strings.TrimPrefix(name, "listener.name.https."), "ssl.") || name == trustedProxies || name == rules ||
-			name == "authentication.realm" || name == "authentication.roles" || own.IsSecurity(demand.REST, name)
+		return strings.HasPrefix(strings.TrimPrefix(name, "listener.name.https."), "ssl.") || name == trustedProxies || name == hostsConfig ||
+			name == rules || name == "authentication.realm" || name == "authentication.roles" || own.IsSecurity(demand.REST, name)
 	})
 	s.audit = audit.New(s.log)
 	if err := s.resolvePort(own); err != nil {
@@ -57,6 +57,11 @@ func (s *RESTSetup) resolveSecurity(all, kafka client.Properties, environ []stri
 	if err := own.CheckDemands(demand.REST, has, httpListeners(s.settings, restPrefix)); err != nil {
 		return err
 	}
+	if privateFile != "" && hasIdentity(kafka) && gate.Methods().Anonymous && oauth == nil {
+		if err := checkLending(privateFile, s.port, confluent.ReadTLS(own)["ssl.client.auth"]); err != nil {
+			return err
+		}
+	}
 	if s.tokens, err = realm.OpenTokens(oauth, s.log); err != nil {
 		return err
 	}
@@ -79,7 +84,7 @@ func allLoopback(addresses []string) bool {
 
 func (s *RESTSetup) resolvePort(own confluent.Settings) (err error) {
 	s.port = web.Config{Addresses: s.settings.HTTPAddresses(restListeners),
-		SecuredAddresses: s.settings.HTTPSAddresses(restListeners), Audit: s.audit}
+		SecuredAddresses: s.settings.HTTPSAddresses(restListeners), Audit: s.audit, Hosts: own.List(hostsConfig)}
 	stores := confluent.ReadTLS(own)
 	if len(stores) > 0 && len(s.port.SecuredAddresses) == 0 {
 		s.log.Warn("the configs ssl.* have no effect without an https address; those for Kafka begin with client.ssl")
@@ -121,12 +126,6 @@ func (s *RESTSetup) shareUser(login confluent.Login, own confluent.Settings, kaf
 			"sasl.jaas.config or sasl.username to pass on each caller's password or token instead")
 	}
 	return users, nil
-}
-
-// hasIdentity reports whether a Kafka client authenticates.
-func hasIdentity(p client.Properties) bool {
-	protocol := strings.ToUpper(p["security.protocol"])
-	return strings.HasPrefix(protocol, "SASL") || protocol == "SSL" && p["ssl.keystore.location"]+p["ssl.keystore.key"] != ""
 }
 
 // resolveRegistry takes the configs with which weir rest authenticates to its registry out of all.

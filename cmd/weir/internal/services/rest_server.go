@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net"
 	"net/http"
+	"net/url"
 	"slices"
 	"strings"
 	"sync"
@@ -35,6 +36,13 @@ type restServer struct {
 func listenForREST(setup *RESTSetup) (s *restServer, err error) {
 	s, c := &restServer{setup: setup}, setup.port
 	c.Name, c.AnyHost, c.MaxConnections, c.Log = "the REST proxy", true, restConnections, setup.log
+	c.ChecksBrowsers, c.HostsAre = true, "the config "+hostsConfig
+	c.Hosts = append(c.Hosts, setup.settings.String("rest.host.name"))
+	for _, address := range setup.settings.List("rest.advertised.listeners") {
+		if u, err := url.Parse(address); err == nil {
+			c.Hosts = append(c.Hosts, u.Hostname())
+		}
+	}
 	c.Origins = setup.settings.List("rest.access.control.allow.origin")
 	c.OriginMethods = setup.settings.List("rest.access.control.allow.methods")
 	s.http, err = web.Start(c, []web.Page{{Pattern: "/", Handler: s}})

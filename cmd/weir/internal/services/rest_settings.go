@@ -59,6 +59,7 @@ type RESTOptions struct {
 	Sets                     []string
 	Server, Listen, Registry string
 	Environ                  []string
+	SharesCredentials        bool // see checkLending
 }
 
 // Resolve reads the settings of weir rest. isGiven reports whether the command line has a flag.
@@ -115,7 +116,11 @@ func (f *RESTOptions) Resolve(log *slog.Logger, isGiven func(flag string) bool) 
 		return nil, err
 	}
 	maps.DeleteFunc(all, func(name, _ string) bool { return strings.HasPrefix(name, "client.") })
-	if err := s.resolveSecurity(all, shared, f.Environ); err != nil {
+	privateFile, own := f.ClientFile, client.Properties(from.Overrides)
+	if hasOwnIdentity := own["sasl.jaas.config"] != "" || !usesSASL(shared) && hasKey(own, ""); hasOwnIdentity || f.SharesCredentials {
+		privateFile = ""
+	}
+	if err := s.resolveSecurity(all, shared, privateFile, f.Environ); err != nil {
 		return nil, err
 	}
 	s.resolveRegistry(all)

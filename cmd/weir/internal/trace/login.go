@@ -34,6 +34,7 @@ type webUser struct {
 	name, password string
 	tokens         *tokens.Source // nil without OAUTHBEARER
 	hasKey         bool           // the certificate is the only credential
+	sendsKey       bool           // see Options.SendsKey
 }
 
 // loadWebUser reads a properties file. "" gives an anonymous user.
@@ -76,8 +77,8 @@ func (u *webUser) needsTLS() bool {
 //  1. An address without a scheme uses HTTP only if the server has responded to TLS in plain HTTP.
 //     Credentials that need TLS then go only to a loopback address.
 //  2. A warning precedes credentials in clear text.
-//  3. A private key is uploaded only if the server demands a login and cannot get the certificate
-//     from the TLS handshake.
+//  3. A private key is uploaded only if the user allows it, and the server demands a login and
+//     cannot get the certificate from the TLS handshake.
 //  4. Redirects are not followed, because they could break the other invariants.
 type consoleClient struct {
 	user     *webUser
@@ -232,6 +233,10 @@ func (c *consoleClient) logIn(ctx context.Context) (err error) {
 	form := url.Values{"user": {c.user.name}, "password": {c.user.password}}.Encode()
 	kind := "application/x-www-form-urlencoded"
 	if c.user.hasKey {
+		if !c.user.sendsKey {
+			return fmt.Errorf("authentication is required, but this port does not ask for the certificate in %s: use an "+
+				"HTTPS:// address of the broker's http.listeners, or upload the private key with --send-key", c.user.file)
+		}
 		if form, kind, err = certificateForm(c.user.settings); err != nil {
 			return fmt.Errorf("%s: %w", c.user.file, err)
 		}

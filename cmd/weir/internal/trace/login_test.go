@@ -39,6 +39,7 @@ func TestTraceProtectsCredentials(t *testing.T) {
 		{"certificate", key, "localhost:1", "requested", 200, "certificate;", ""},
 		{"rejected certificate", key, "localhost:1", "requested", 401, "certificate;", "the certificate in"},
 		{"key behind a reverse proxy", key, "localhost:1", "none", 401, ";/login;;/logout;", ""},
+		{"key without consent", key, "localhost:1", "none", 401, ";", "--send-key"},
 		{"unknown CA", password, "localhost:1", "none", 200, "", "ssl.truststore.location"},
 		{"wrong host", trust + password, other, "none", 200, "", "host name"},
 		{"redirect", trust + password, "localhost:1", "none", 307, "Basic;", "redirects"},
@@ -79,6 +80,7 @@ func TestTraceProtectsCredentials(t *testing.T) {
 			check(os.WriteFile(file, []byte(x.properties), 0o600))
 			user, err := loadWebUser(file)
 			check(err)
+			user.sendsKey = x.err != "--send-key"
 			c, err := newConsoleClient(user, x.address, events)
 			check(err)
 			// Every address leads to the test's server.

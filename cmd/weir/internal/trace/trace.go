@@ -68,6 +68,7 @@ type Options struct {
 	ClusterID string   // the cluster that they must belong to, or "" for any
 	ClientID  string   // "" for all clients
 	File      string   // the properties file with the user's credentials, or ""
+	SendsKey  bool     // the login form may get the private key of that file
 }
 
 // Run shows the requests to several brokers on out, until one of them closes the connection. It always returns an error.
@@ -76,6 +77,7 @@ func Run(ctx context.Context, o Options, out, errs io.Writer) error {
 	if err != nil {
 		return err
 	}
+	user.sendsKey = o.SendsKey
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	lines, warnings := &lockedWriter{out: out}, &lockedWriter{out: errs}

@@ -113,6 +113,8 @@ var startPages = web.Start
 func (s *Server) listeners() (c web.Config, err error) {
 	c = web.Config{Name: "the schema registry", AnyHost: true, MaxConnections: maxConnections, Log: s.Log,
 		TLS: s.TLS, Proxies: s.Proxies, Audit: s.Audit}
+	// Other registries forward the requests of browsers to host.name.
+	c.ChecksBrowsers, c.Hosts, c.HostsAre = true, append([]string{s.Settings.HostName}, s.Settings.Hosts...), "the config http.hosts"
 	c.Origins = s.Settings.Origins
 	c.OriginMethods = s.Settings.Methods
 	for _, l := range s.Settings.Listeners {
@@ -148,6 +150,7 @@ func (s *Server) newAPI() http.Handler {
 		Audit:            s.Audit,
 		Prepare:          s.topic.Prepare,
 		FixedModes:       s.Settings.FixedModes,
+		RejectsSensitive: s.Settings.HasEncoderSecret,
 		Forwards:         s.clientForLeader(),
 		ForwardedHeaders: s.Settings.ForwardedHeaders,
 	})
