@@ -36,6 +36,7 @@ func (d *decoder) addCaution(line int, format string, args ...any) {
 func (d *decoder) checkLiterals(rule *yaml.Node) {
 	for _, list := range []struct{ key, advice string }{
 		{"clients", "list each id, with * for any characters"},
+		{"writable-groups", "list each group, with * for any characters"},
 		{"headers", "list each name"},
 		{"remove", "list each path"},
 		{"hash", "list each path"},

@@ -1,7 +1,5 @@
-// Package readonly is a filter that lets clients read, and refuses requests that change topics,
-// records, settings or ACLs with CLUSTER_AUTHORIZATION_FAILED. Consumer groups work, including
-// offset commits, unless Groups is set.
-//
-// Before version 4, a Metadata request cannot disable the automatic creation of topics. If the
-// cluster creates topics automatically, such a request may create one.
+// Package readonly is a filter that lets clients read, and denies requests that change topics,
+// records, configs, ACLs or the cluster with CLUSTER_AUTHORIZATION_FAILED. Members of groups join and
+// commit, unless Config.Groups is set. Any other change of a group or its offsets gets
+// GROUP_AUTHORIZATION_FAILED, unless Config.WritableGroups lists the group.
 package readonly

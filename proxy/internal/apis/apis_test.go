@@ -16,8 +16,8 @@ func TestEveryKeyHasRow(t *testing.T) {
 			t.Fatalf("%s has no row, or not at its place: add what it means to the proxy", api.Name)
 		}
 		row := All[i]
-		if row.Effect == 0 || (row.Effect == BetweenNodes) != (api.Listeners&protocol.OnBroker == 0) {
-			t.Errorf("%s has the effect %d", api.Name, row.Effect)
+		if row.Does == 0 || (row.Does == BetweenNodes) != (api.Listeners&protocol.OnBroker == 0) {
+			t.Errorf("%s has the effects %b: say in Does what its requests do", api.Name, row.Does)
 		}
 		if row.AddressesSince > api.Max || row.GroupListSince > api.Max {
 			t.Errorf("%s: the highest version is %d", api.Name, api.Max)
