@@ -7,11 +7,12 @@ import (
 
 	"weir/protocol"
 	"weir/proxy/filter"
+	"weir/proxy/internal/apis"
 )
 
 // ACLs for topics, groups and transactional ids apply to names of the tenant. A tenant's ACL for
 // all names (literal *) becomes an ACL for its prefix in the cluster. ACLs for other resources
-// belong to the cluster and stay unchanged.
+// belong to the cluster: a tenant sees them, but cannot change them.
 
 const (
 	anyPattern = kmsg.ACLResourcePatternTypeAny
@@ -27,19 +28,10 @@ type aclResource struct {
 	pattern kmsg.ACLResourcePatternType
 }
 
-// hasTenantNames reports whether each tenant has its own resources of a type.
-func hasTenantNames(t kmsg.ACLResourceType) bool {
-	switch t {
-	case kmsg.ACLResourceTypeTopic, kmsg.ACLResourceTypeGroup, kmsg.ACLResourceTypeTransactionalId:
-		return true
-	}
-	return false
-}
-
 // prefixResource translates a resource from the client's view to the cluster's.
 func (w *prefixer) prefixResource(r aclResource) aclResource {
 	switch {
-	case !hasTenantNames(r.kind) || r.name == "":
+	case !apis.HasOwner(r.kind) || r.name == "":
 	case r.name == "*" && (r.pattern == literal || r.pattern == anyPattern):
 		r.name = w.filter.prefix
 		r.pattern = prefixed
@@ -52,7 +44,7 @@ func (w *prefixer) prefixResource(r aclResource) aclResource {
 // cutResource translates a resource from the cluster's view to the client's. It returns false if
 // the resource does not belong to the tenant.
 func (f *Filter) cutResource(r aclResource) (aclResource, bool) {
-	if !hasTenantNames(r.kind) {
+	if !apis.HasOwner(r.kind) {
 		return r, true
 	}
 	name, ok := strings.CutPrefix(r.name, f.prefix)
@@ -105,7 +97,7 @@ func prefixCreatedACLs(w *prefixer, _ *filter.Exchange, req kmsg.Request) (kmsg.
 func requestAllACLs(_ *prefixer, x *filter.Exchange, req kmsg.Request) (kmsg.Response, error) {
 	q := req.(*kmsg.DescribeACLsRequest)
 	x.Set(aclFilter{q.ResourceType, q.ResourceName, q.ResourcePatternType})
-	if q.ResourceType == kmsg.ACLResourceTypeAny || hasTenantNames(q.ResourceType) {
+	if q.ResourceType == kmsg.ACLResourceTypeAny || apis.HasOwner(q.ResourceType) {
 		q.ResourceName = nil
 		q.ResourcePatternType = anyPattern
 	}
@@ -138,7 +130,7 @@ func replaceDeleteFilters(w *prefixer, x *filter.Exchange, req kmsg.Request) (km
 	var counts []int // how many filters replace each filter of the client
 	for _, original := range q.Filters {
 		replacements := []kmsg.DeleteACLsRequestFilter{original}
-		if original.ResourceType == kmsg.ACLResourceTypeAny || hasTenantNames(original.ResourceType) {
+		if original.ResourceType == kmsg.ACLResourceTypeAny || apis.HasOwner(original.ResourceType) {
 			var err error
 			replacements, err = w.filter.findDeletedACLs(x, original)
 			if err != nil {
@@ -180,7 +172,7 @@ func (f *Filter) findDeletedACLs(
 	wanted := aclFilter{original.ResourceType, original.ResourceName, original.ResourcePatternType}
 	for _, r := range described.Resources {
 		resource, mine := f.cutResource(aclResource{r.ResourceType, r.ResourceName, r.ResourcePatternType})
-		if !mine || !wanted.matches(resource) {
+		if !mine || !apis.HasOwner(resource.kind) || !wanted.matches(resource) {
 			continue
 		}
 		for _, a := range r.ACLs {

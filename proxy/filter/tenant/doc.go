@@ -5,7 +5,7 @@
 // by name and not by topic id.
 //
 // Brokers, quotas, users and features, with their settings and ACLs, belong to the whole cluster
-// and are not divided. Use the filter access to refuse them to clients.
+// and are not divided. The filter denies changes of them: see shared.go.
 //
 // Start reading at names.go, which translates names. acls.go, group_types.go and requests.go handle
 // the requests that need more than that. Package filter knows which fields contain names.

@@ -51,6 +51,9 @@ func TestResponseUndoesRequest(t *testing.T) {
 				if api.Listeners&protocol.OnBroker == 0 || key == kmsg.DescribeQuorum || key == kmsg.DescribeACLs || key == kmsg.DeleteACLs {
 					continue // the last two translate patterns, not names: see TestACLs
 				}
+				if key == kmsg.CreateDelegationToken || key == kmsg.DescribeDelegationToken {
+					continue // they have no names, and their responses depend on the user: see TestTokensOfOthers
+				}
 				for version := int16(0); version <= api.Max; version++ {
 					checkRoundTrip(t, f, key, version, protocolType, name)
 				}

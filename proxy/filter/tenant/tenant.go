@@ -56,10 +56,7 @@ func (f *Filter) Succeed(old filter.Filter) { f.groups = old.(*Filter).groups }
 const lastNamedTopics = 12
 
 // Hooks implements filter.Filter.
-func (f *Filter) Hooks() []filter.Hook {
-	// Watch all keys, so that unknown messages, whose names cannot be translated, are not
-	// forwarded.
-	hooks := []filter.Hook{{Key: filter.EveryKey, Before: func(*filter.Exchange) error { return nil }}}
+func (f *Filter) Hooks() (hooks []filter.Hook) {
 	for _, api := range protocol.APIs {
 		if api.Listeners&protocol.OnBroker == 0 {
 			continue
@@ -86,7 +83,7 @@ func (f *Filter) Hooks() []filter.Hook {
 		}
 	}
 	// These come last, because cutNames expects the prefix in a refusal too.
-	return append(hooks, filter.DenyClusterWideTags(nil)...)
+	return append(hooks, protectShared()...)
 }
 
 // prefixNames adds the prefix to all names.
