@@ -68,18 +68,15 @@ func (d *decoder) checkFilter(l *chainLink) {
 			}
 		}
 	}
-	var warnings, hints []string
+	var warnings []string
 	switch f := l.filter.(type) {
 	case *access.Filter:
-		warnings, hints = f.Check(l.prefix)
+		warnings = f.Check(l.prefix)
 	case filter.Warner:
 		warnings = f.Warnings()
 	}
 	for _, text := range warnings { // mask's warnings are about the paths that it protects
 		d.addUnmatched(l.name == "mask", l.line, "filter %s: %s", l.name, text)
-	}
-	for _, text := range hints {
-		d.addHint(l.line, "filter %s: %s", l.name, text)
 	}
 }
 

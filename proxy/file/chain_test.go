@@ -85,17 +85,3 @@ func TestUnmatchedPatternsFailClosed(t *testing.T) {
 		checkWarning(t, "filters: [{shadow: {upstream: ['127.0.0.1:2'], "+topics+"}}]", advice)
 	}
 }
-
-func TestHintForShareFetch(t *testing.T) {
-	for rules, want := range map[string]bool{
-		"{keys: [Fetch], topics: [a]}":                           true,
-		"{keys: [Fetch, ShareFetch], clients: [c], topics: [a]}": false,
-		"{keys: [Fetch], topics: [a]}, {keys: [ShareFetch]}":     false,
-	} {
-		hints := must(Source{Name: write(t,
-			"clusters: [{upstream: ['127.0.0.1:1'], listen: '127.0.0.1:0', filters: ["+accessEntry(rules)+"]}]")}.CheckPorts(t.Context()))
-		if strings.Contains(strings.Join(hints, "\n"), "add ShareFetch") != want {
-			t.Errorf("%s: %q", rules, hints)
-		}
-	}
-}

@@ -10,6 +10,7 @@ import (
 
 	"weir/protocol"
 	"weir/proxy/filter"
+	"weir/proxy/internal/apis"
 )
 
 // Config configures the filter.
@@ -20,8 +21,9 @@ type Config struct {
 // Rule allows or denies requests. A field that is not set matches everything. So does an empty list
 // that is not nil, unless the rule allows: it then matches nothing.
 type Rule struct {
-	Allow   bool     `yaml:"allow"`   // false denies
-	Keys    []string `yaml:"keys"`    // Kafka's names of API keys
+	Allow bool `yaml:"allow"` // false denies
+	// Kafka's names of API keys. In a rule that denies, Fetch stands for all that read records.
+	Keys    []string `yaml:"keys"`
 	Clients []string `yaml:"clients"` // client ids, where * matches any characters
 	// The users for which the rule holds. A rule that denies also holds for unknown users.
 	Users       filter.Users `yaml:"users"`
@@ -66,6 +68,9 @@ func New(c Config) (*Filter, error) {
 		keys, err := filter.Keys(r.Keys)
 		if err != nil {
 			return nil, fmt.Errorf("rule %d: %w", i+1, err)
+		}
+		if !r.Allow && slices.Contains(keys, int16(kmsg.Fetch)) {
+			keys = append(keys, apis.KeysThat(apis.ReadsRecords)...)
 		}
 		clients, err := filter.NewClients(r.Users, r.ExceptUsers, r.Clients)
 		if err != nil {

@@ -223,3 +223,28 @@ func TestSubscriptionToDeniedTopic(t *testing.T) {
 		}
 	}
 }
+
+func TestDenyingFetchDeniesShareFetch(t *testing.T) {
+	fetch, share := []string{"Fetch"}, []string{"ShareFetch"}
+	for _, test := range []struct {
+		rules        []Rule
+		fetch, share verdict
+	}{
+		{[]Rule{{Keys: fetch}}, denied, denied},
+		{[]Rule{{Keys: share}}, allowed, denied},
+		{[]Rule{{Allow: true, Keys: share}, {Keys: fetch}}, denied, allowed},
+		{[]Rule{{Keys: fetch}, {Allow: true, Keys: share}}, denied, denied},
+		{[]Rule{{Allow: true, Keys: fetch}, {Keys: fetch}}, allowed, denied},
+		{[]Rule{{Allow: true, Keys: fetch}, {}}, allowed, denied},
+	} {
+		f, err := New(Config{Rules: test.rules})
+		if err != nil {
+			t.Fatal(err)
+		}
+		for key, want := range map[kmsg.Key]verdict{kmsg.Fetch: test.fetch, kmsg.ShareFetch: test.share} {
+			if got := f.decide(&filter.Exchange{Key: int16(key)}, nil); got != want {
+				t.Errorf("%+v: the verdict on %s is %d, want %d", test.rules, key.Name(), got, want)
+			}
+		}
+	}
+}

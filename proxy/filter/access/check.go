@@ -3,9 +3,6 @@ package access
 import (
 	"fmt"
 	"reflect"
-	"slices"
-
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/protocol"
 	"weir/proxy/filter"
@@ -13,25 +10,16 @@ import (
 )
 
 // Warnings implements filter.Warner. It reports the rules that no request can reach.
-func (f *Filter) Warnings() []string {
-	warnings, _ := f.Check("")
-	return warnings
-}
+func (f *Filter) Warnings() []string { return f.Check("") }
 
-// Check returns the Warnings of a filter that sees topics with a tenant's prefix, and hints about
-// rules that deny less than they seem to.
-func (f *Filter) Check(prefix string) (warnings, hints []string) {
-	const fetch, shareFetch = int16(kmsg.Fetch), int16(kmsg.ShareFetch)
-	denying := slices.DeleteFunc(slices.Clone(f.rules), func(r rule) bool { return r.allow })
+// Check returns the Warnings of a filter that sees topics with a tenant's prefix.
+func (f *Filter) Check(prefix string) (warnings []string) {
 	for i, r := range f.rules {
 		if why := r.whyUnreachable(f.rules[:i], prefix); why != "" {
 			warnings = append(warnings, fmt.Sprintf("rule %d cannot match: %s", i+1, why))
-		} else if !r.allow && r.hasKey(fetch) && !r.isCovered(denying, shareFetch, prefix) {
-			hints = append(hints, fmt.Sprintf("rule %d denies Fetch, but share consumers can still read: "+
-				"add ShareFetch to its keys", i+1))
 		}
 	}
-	return warnings, hints
+	return warnings
 }
 
 // whyUnreachable returns why no request can match the rule, or "".
