@@ -35,7 +35,7 @@ func (c *cluster) limitVersions(r *kmsg.ApiVersionsResponse) {
 	kept := r.ApiKeys[:0]
 	for _, k := range r.ApiKeys {
 		// Nobody has to decode the versions that the proxy does not know.
-		passes := passUnknown && !chain.Watches(k.ApiKey)
+		passes := passUnknown && chain.PassesUnknown(k.ApiKey)
 		api, known := protocol.Lookup(k.ApiKey)
 		if !known {
 			if passes {

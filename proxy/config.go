@@ -156,7 +156,7 @@ type Cluster struct {
 	DrainTime time.Duration
 	// PassUnknown forwards API keys and versions that the proxy does not know. Their responses
 	// may contain addresses of the upstream cluster, so by default the proxy hides these keys
-	// and versions from clients.
+	// and versions from clients. Most filters disable it: see filter.Chain.PassesUnknown.
 	PassUnknown bool
 	// Filters see requests in this order, and responses in the reverse order.
 	Filters []filter.Filter

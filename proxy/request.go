@@ -115,7 +115,7 @@ func (c *conn) supportFor(h protocol.Header, chain *filter.Chain) (support, erro
 			protocol.ErrMalformed, api.Name)
 	}
 	limit := chain.Limit(api)
-	passUnknown := c.cluster.config().PassUnknown
+	passUnknown := c.cluster.config().PassUnknown && chain.PassesUnknown(h.Key)
 	switch {
 	case known && h.Version >= 0 && h.Version <= limit:
 		return supportedRequest, nil
@@ -126,8 +126,6 @@ func (c *conn) supportFor(h protocol.Header, chain *filter.Chain) (support, erro
 	case known && h.Version <= api.Max || !passUnknown:
 		return 0, fmt.Errorf("%w: version %d of API key %d is not supported by this proxy",
 			protocol.ErrMalformed, h.Version, h.Key)
-	case chain.Watches(h.Key):
-		return 0, errMustDecode(h)
 	}
 	return unknownRequest, nil
 }

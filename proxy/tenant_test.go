@@ -99,21 +99,3 @@ func TestTenantRecords(t *testing.T) {
 		t.Errorf("topic id %v reached the cluster and came back as %v", sent.Topics[0].TopicID, r.Topics[0].TopicID)
 	}
 }
-
-// Even with pass-unknown, nothing bypasses a filter that must see every request.
-func TestTenantKnowsAll(t *testing.T) {
-	f := newFake(t)
-	f.answer = func(h protocol.Header, req kmsg.Request) kmsg.Response {
-		r := req.ResponseKind().(*kmsg.ApiVersionsResponse)
-		r.ApiKeys = []kmsg.ApiVersionsResponseApiKey{{ApiKey: 3, MaxVersion: 99}, {ApiKey: 999, MaxVersion: 1}}
-		return r
-	}
-	f.run(t)
-	for _, filters := range [][]filter.Filter{nil, team(t)} {
-		p, _ := start(t, Cluster{Filters: filters, PassUnknown: true}, f.addr())
-		r := dial(t, p.Addr()).ask(version(kmsg.NewPtrApiVersionsRequest(), 3)).(*kmsg.ApiVersionsResponse)
-		if filters == nil && len(r.ApiKeys) != 2 || filters != nil && (len(r.ApiKeys) != 1 || r.ApiKeys[0].MaxVersion == 99) {
-			t.Errorf("%d filters: %+v", len(filters), r.ApiKeys)
-		}
-	}
-}

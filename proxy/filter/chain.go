@@ -22,6 +22,7 @@ type Chain struct {
 	// The hooks for EveryKey, for the API keys that no filter names.
 	beforeEvery, afterEvery []filterHook
 	decodes                 map[int16]bool // the keys with a Request hook that is not OnDemand
+	decodesAny              bool
 }
 
 type filterHook struct {
@@ -81,6 +82,7 @@ func (c *Chain) addHook(key int16, h filterHook) {
 	if h.hook.Request != nil {
 		c.request[key] = append(c.request[key], h)
 		c.decodes[key] = c.decodes[key] || !h.hook.OnDemand
+		c.decodesAny = c.decodesAny || !h.hook.OnDemand
 	}
 	if h.hook.Response != nil {
 		c.response[key] = append(c.response[key], h)
@@ -98,6 +100,11 @@ func (c *Chain) Watches(key int16) bool {
 	return len(c.beforeEvery) > 0 || len(c.afterEvery) > 0 ||
 		c.before[key] != nil || c.after[key] != nil || c.request[key] != nil || c.response[key] != nil
 }
+
+// PassesUnknown reports whether the filters tolerate a request with an API key or a version that the
+// proxy does not know. A filter that checks the content of any request tolerates none, because an
+// unknown request may do the same as that one.
+func (c *Chain) PassesUnknown(key int16) bool { return !c.decodesAny && !c.Watches(key) }
 
 // Requests reports whether requests with an API key must be decoded.
 func (c *Chain) Requests(key int16) bool { return c.decodes[key] }
