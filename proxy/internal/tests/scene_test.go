@@ -260,6 +260,7 @@ func (s *scene) findOtherDir() {
 }
 
 func (s *scene) addStoppedNode(isBroker bool) {
+	s.do(kmsg.RemoveRaftVoter, voter) // with three possible voters, the cluster would change them by itself
 	s.values["node"] = s.scenes
 	node := startNode(s.t, s.scenes, "127.0.0.1:0", brokertest.Set("cluster.join", s.first.Addr()))
 	if !isBroker {
