@@ -122,10 +122,11 @@ func checkRequests(t *testing.T, requests []request) {
 	}
 	for _, r := range requests {
 		t.Run(r.key.Name(), func(t *testing.T) {
-			checkDirectly(r.stage(t, c, protection{}), r)
 			for _, p := range filters {
 				checkThrough(r.stage(t, c, p), r, p)
 			}
+			// This is last, so that it also fails if a preparation works only once.
+			checkDirectly(r.stage(t, c, protection{}), r)
 		})
 	}
 }

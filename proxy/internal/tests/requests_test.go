@@ -46,7 +46,7 @@ const (
 	shareState = "Topics: [{Partitions: [{StateEpoch: 9, StartOffset: 1}]}]"
 	initTxn    = "TransactionTimeoutMillis: 600000"
 	reassign   = "AllowReplicationFactorChange: true, Topics: [{Partitions: [{Replicas: [2, 1]}]}]"
-	feature    = "FeatureUpdates: [{Feature: eligible.leader.replicas.version, UpgradeType: 2, MaxVersionLevel: "
+	feature    = "FeatureUpdates: [{Feature: eligible.leader.replicas.version, "
 	voter      = "VoterID: 2, VoterDirectoryID: $directory"
 	addVoter   = voter + ", Listeners: [{Name: CONTROLLER, Host: 127.0.0.1, Port: 1}]"
 )
@@ -162,7 +162,7 @@ var effective = []request{
 	{kmsg.CreateDelegationToken, usesToken, "", nil},
 	{kmsg.RenewDelegationToken, usesToken, "RenewTimeMillis: 600000", (*scene).createToken},
 	{kmsg.ExpireDelegationToken, usesToken, "ExpiryPeriodMillis: -1", (*scene).createToken},
-	{kmsg.UpdateFeatures, changes, feature + "0}]", then(kmsg.UpdateFeatures, feature+"1}]")},
+	{kmsg.UpdateFeatures, changes, feature + "UpgradeType: 2}]", then(kmsg.UpdateFeatures, feature+"UpgradeType: 1, MaxVersionLevel: 1}]")},
 	{kmsg.AddRaftVoter, changes, addVoter, then(kmsg.RemoveRaftVoter, voter)},
 	{kmsg.RemoveRaftVoter, changes, voter, then(kmsg.AddRaftVoter, addVoter)},
 	{kmsg.UnregisterBroker, changes, "BrokerID: $node", func(s *scene) { s.addStoppedNode(true) }},
