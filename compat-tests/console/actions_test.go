@@ -174,7 +174,10 @@ func (b *browser) groupActions(c *kgo.Client) {
 		b.Fatal(err)
 	}
 	b.visit("/groups")
+	b.eval(`window.isOld = true`)
 	b.do(chromedp.SendKeys(chromedp.CSS("#search"), "bill"+kb.Enter))
+	// A click on the old page would be lost.
+	b.until("the search has replaced the page", func() bool { return b.eval(`"isOld" in window`) == "false" })
 	b.sees("Consumer groups")
 	b.sees("orders")
 	b.click(`a[href="/group?id=billing"]`)
