@@ -88,7 +88,7 @@ func (c *Client) RemoveMembers(ctx context.Context, group string, members []Grou
 	req.Group = group
 	for _, m := range members {
 		member := kmsg.NewLeaveGroupRequestMember()
-		member.MemberID = m.ID
+		member.MemberID, member.Reason = m.ID, new("member was removed by an admin") // as in Java; a proxy can tell it from leaving
 		if m.InstanceID != "" {
 			member.MemberID, member.InstanceID = "", &m.InstanceID
 		}
