@@ -208,3 +208,20 @@ func TestChangedConfigs(t *testing.T) {
 	}
 	wantTopics(t, b.Addr(), "a")
 }
+
+func TestReassignments(t *testing.T) {
+	b := brokertest.Start(t)
+	create(t, connect(t, b.Addr()), topic("old", 1, 1))
+	c := connect(t, through(t, b.Addr(), Config{MinReplication: 3}))
+	for want, replicas := range map[string][]int32{"NONE": {1}, "POLICY_VIOLATION A topic must have at least 3 replicas, not 2.": {1, 2}} {
+		resp, err := (&kmsg.AlterPartitionAssignmentsRequest{TimeoutMillis: 60000, Topics: []kmsg.AlterPartitionAssignmentsRequestTopic{
+			{Topic: "old", Partitions: []kmsg.AlterPartitionAssignmentsRequestTopicPartition{{Replicas: replicas}}},
+		}}).RequestWith(t.Context(), c)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if p := resp.Topics[0].Partitions[0]; outcome(p.ErrorCode, p.ErrorMessage) != want {
+			t.Errorf("%v: got %s, want %s", replicas, outcome(p.ErrorCode, p.ErrorMessage), want)
+		}
+	}
+}

@@ -82,6 +82,7 @@ func (f *Filter) Hooks() []filter.Hook {
 		filter.OnRequest(f.checkCreatePartitions), filter.OnResponse(addCreatePartitionsErrors),
 		filter.OnRequest(f.checkAlterConfigs), filter.OnResponse(addAlterConfigsErrors),
 		filter.OnRequest(f.checkIncrementalAlterConfigs), filter.OnResponse(addIncrementalAlterConfigsErrors),
+		filter.OnRequest(f.checkReassignments),
 	}
 	if f.cfg.Acks != "" || len(f.codecs) > 0 {
 		hooks = append(hooks, filter.OnRequest(f.checkProduce))
