@@ -2,11 +2,16 @@ package record
 
 import (
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"slices"
 
 	"weir/protocol"
 )
+
+// ErrOmit makes AppendRewritten omit a record, as compaction does. A batch that loses all its records
+// keeps its header, from which consumers learn the next offset.
+var ErrOmit = errors.New("the record is omitted")
 
 // AppendRewritten appends a copy of a whole batch to dst. change may set the Key, the Value, the
 // Headers and the HeaderCount of each record, and reports whether it did. Everything else stays the
@@ -26,47 +31,56 @@ func AppendRewritten(
 	defer buf.close()
 	at := len(dst)
 	out := append(slices.Grow(dst, len(b)), b[:HeaderSize]...)
-	var anyChanged bool
+	var done changes
 	if b.Codec() == Uncompressed {
-		out, anyChanged, err = appendChanged(out, b, body, change)
+		out, done, err = appendChanged(out, b, body, change)
 	} else {
-		out, anyChanged, err = appendCompressed(out, b, body, buf, change)
+		out, done, err = appendCompressed(out, b, body, buf, change)
 	}
 	switch {
 	case err != nil:
 		return dst, err
-	case !anyChanged:
+	case !done.any:
 		return append(out[:at], b...), nil
+	case done.kept == 0:
+		return appendEmpty(out[:at], b, false), nil
 	}
 	h := Batch(out[at:])
+	binary.BigEndian.PutUint32(h[posCount:], uint32(done.kept))
 	binary.BigEndian.PutUint32(h[posLength:], uint32(len(h)-lengthOverhead))
 	h.SetCRC()
 	return out, nil
 }
 
+// changes is what has happened to the records of a batch.
+type changes struct {
+	any  bool
+	kept int // records
+}
+
 // appendCompressed appends the compressed records of a batch, if change leaves them changed.
 func appendCompressed(
 	out []byte, b Batch, records []byte, buf *body, change func(*Record) (bool, error),
-) (all []byte, anyChanged bool, err error) {
+) (all []byte, done changes, err error) {
 	// Most changes keep about the same size. A buffer that grows would leave much garbage.
 	plain := slices.Grow(buf.rewritten[:0], len(records)+len(records)/16)
-	plain, anyChanged, err = appendChanged(plain, b, records, change)
+	plain, done, err = appendChanged(plain, b, records, change)
 	buf.rewritten = plain
-	if err != nil || !anyChanged {
-		return out, false, err
+	if err != nil || !done.any {
+		return out, done, err
 	}
-	return b.Codec().Compress(out, plain, DefaultLevel), true, nil
+	return b.Codec().Compress(out, plain, DefaultLevel), done, nil
 }
 
 // appendChanged appends the records of a batch, as change leaves them.
 func appendChanged(
 	out []byte, b Batch, body []byte, change func(*Record) (bool, error),
-) (all []byte, anyChanged bool, err error) {
+) (all []byte, done changes, err error) {
 	var raw rawRecord
 	var rec Record
 	for i := range b.Count() {
 		if body = raw.parse(body); body == nil {
-			return out, false, fmt.Errorf("%w: record %d of %d", protocol.ErrMalformed, i, b.Count())
+			return out, done, fmt.Errorf("%w: record %d of %d", protocol.ErrMalformed, i, b.Count())
 		}
 		rec = Record{
 			Offset:      b.BaseOffset() + int64(raw.offsetDelta),
@@ -82,16 +96,21 @@ func appendChanged(
 		}
 		changed, err := change(&rec)
 		if err != nil {
-			return out, false, err
+			if !errors.Is(err, ErrOmit) {
+				return out, done, err
+			}
+			done.any = true
+			continue
 		}
-		anyChanged = anyChanged || changed
+		done.any = done.any || changed
+		done.kept++
 		raw.key = rec.Key
 		raw.value = rec.Value
 		raw.headers = rec.Headers
 		raw.headerCount = rec.HeaderCount
 		out = raw.append(out)
 	}
-	return out, anyChanged, nil
+	return out, done, nil
 }
 
 // AddHeader adds a header behind the others. A nil value means null.

@@ -112,6 +112,7 @@ func newMaskFilter(f *File, c maskConfig) (_ *mask.Filter, err error) {
 	if c.Registry, err = f.loadRegistry(c.registryKeys, "mask"); err != nil {
 		return nil, err
 	}
+	c.Log = f.log.With("filter", "mask")
 	return mask.New(c.Config)
 }
 

@@ -7,6 +7,8 @@ import (
 	"weir/internal/sys/buffer"
 	"weir/internal/sys/cputime"
 	"weir/protocol/record"
+	"weir/schema"
+	"weir/schema/serde"
 )
 
 // reportCPU returns a function that reports the CPU time of each operation since then.
@@ -42,10 +44,38 @@ func BenchmarkMask(b *testing.B) {
 			defer reportCPU(b)()
 			for b.Loop() {
 				out := buffer.Get(len(batch) * 9 / 8)
-				if _, code := f.maskBatches(b.Context(), out.B[:0], batch, masks{value: paths}, new(maxUnpacked)); code != 0 {
+				if _, code := f.maskBatches(b.Context(), out.B[:0], batch, &masks{value: paths}, new(maxUnpacked)); code != 0 {
 					b.Fatal(code)
 				}
 				out.Release()
+			}
+		})
+	}
+}
+
+// BenchmarkSchemas masks two fields of one record with a schema.
+func BenchmarkSchemas(b *testing.B) {
+	for _, c := range []struct {
+		kind       schema.Type
+		text, json string
+	}{{schema.Avro, avroSchema, avroCustomer}, {schema.Protobuf, protobufSchema, protobufCustomer}} {
+		codec, err := serde.NewCodec(c.kind, c.text, nil)
+		if err != nil {
+			b.Fatal(err)
+		}
+		data, err := codec.Encode(1, []byte(c.json))
+		if err != nil {
+			b.Fatal(err)
+		}
+		f := testFilter(b, unusedRegistry, Rule{Remove: []string{"id", "phones.number"}})
+		f.schemas.known.Store(schemaKey{id: schema.ID{Number: 1}}, newTestFormat(b, c.kind, c.text), 1)
+		b.Run(string(c.kind), func(b *testing.B) {
+			defer reportCPU(b)()
+			m := newMasker(nil)
+			for b.Loop() {
+				if _, changed, err := f.maskData(m, f.rules[0].paths, data); err != nil || !changed {
+					b.Fatal(changed, err)
+				}
 			}
 		})
 	}

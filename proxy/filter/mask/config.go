@@ -1,13 +1,16 @@
 package mask
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"log/slog"
 	"slices"
 	"sync"
 	"sync/atomic"
 
+	"weir/internal/text/repeats"
 	"weir/proxy/filter"
 	"weir/schema/fieldpath"
 	"weir/schema/remote"
@@ -20,11 +23,13 @@ type Config struct {
 	Secret     string `yaml:"secret"`
 	SecretFile string `yaml:"secret-file"`
 	SecretEnv  string `yaml:"secret-env"`
-	// Unreadable says what happens to records that cannot be masked: "null" replaces the key or
-	// value by null, and "error" stops the consumer. Default: null.
+	// Unreadable says what happens to records that cannot be masked: "omit" omits them, "null"
+	// replaces the key or value by null, and "error" stops the consumer. Default: omit.
 	Unreadable string `yaml:"unreadable"`
 	// Registry is for records in Avro, Protobuf and JSON Schema. Without URLs, there is none.
 	Registry remote.Config `yaml:"-"`
+	// Log gets the reasons why records cannot be masked. It may be nil.
+	Log *slog.Logger `yaml:"-"`
 }
 
 // Rule says which fields are masked, and for which clients.
@@ -53,11 +58,13 @@ const minSecret = 16
 
 // Filter masks records.
 type Filter struct {
-	rules       []rule
-	ids         filter.TopicIDs
-	failsRecord bool      // Config.Unreadable is "error"
-	maskers     sync.Pool // of *masker
-	schemas     *schemas  // nil without a registry
+	rules      []rule
+	ids        filter.TopicIDs
+	unreadable string // see Config
+	log        *slog.Logger
+	logged     repeats.Filter // by topic
+	maskers    sync.Pool      // of *masker
+	schemas    *schemas       // nil without a registry
 }
 
 // rule is a Rule with parsed paths.
@@ -69,6 +76,7 @@ type rule struct {
 
 	warnings    []string
 	matches     *atomic.Int64
+	unreadable  *atomic.Int64            // records of the topics for which this is a client's first rule
 	pathMatches map[string]*atomic.Int64 // by the text of the path
 }
 
@@ -77,13 +85,9 @@ func New(c Config) (*Filter, error) {
 	if len(c.Rules) == 0 {
 		return nil, errors.New("no rules are configured")
 	}
-	f := &Filter{}
-	switch c.Unreadable {
-	case "", "null":
-	case "error":
-		f.failsRecord = true
-	default:
-		return nil, fmt.Errorf("invalid value %q of unreadable: want null or error", c.Unreadable)
+	f := &Filter{unreadable: cmp.Or(c.Unreadable, "omit"), log: cmp.Or(c.Log, slog.New(slog.DiscardHandler))}
+	if !slices.Contains([]string{"omit", "null", "error"}, f.unreadable) {
+		return nil, fmt.Errorf("invalid value %q of unreadable: want omit, 'null' or error", c.Unreadable)
 	}
 	for i, r := range c.Rules {
 		parsed, err := parseRule(r)
@@ -107,7 +111,8 @@ func New(c Config) (*Filter, error) {
 }
 
 func parseRule(r Rule) (rule, error) {
-	parsed := rule{Rule: r, isKey: r.Part == "key", matches: new(atomic.Int64), pathMatches: map[string]*atomic.Int64{}}
+	parsed := rule{Rule: r, isKey: r.Part == "key", matches: new(atomic.Int64), unreadable: new(atomic.Int64),
+		pathMatches: map[string]*atomic.Int64{}}
 	if r.Part != "" && r.Part != "key" && r.Part != "value" {
 		return parsed, fmt.Errorf("invalid part %q: want key or value", r.Part)
 	}

@@ -46,7 +46,7 @@ func TestContexts(t *testing.T) {
 		t.Helper()
 		var b record.Builder
 		b.Add(1, nil, append([]byte{0, 0, 0, 0, id}, "\x06Ann\x06555"...))
-		out, code := f.maskBatches(ctx, nil, b.Bytes(), masks{value: f.rules[0].paths, topic: topicNames{topic, "tenant." + topic}}, new(maxUnpacked))
+		out, code := f.maskBatches(ctx, nil, b.Bytes(), &masks{value: f.rules[0].paths, topic: topicNames{topic, "tenant." + topic}}, new(maxUnpacked))
 		if code != 0 {
 			t.Fatalf("topic %s: %v", topic, code)
 		}

@@ -100,7 +100,7 @@ func (f *Filter) maskFetch(exchange *filter.Exchange, response *kmsg.FetchRespon
 			if len(p.RecordBatches) == 0 {
 				continue
 			}
-			masked, code := f.maskPartition(exchange, name, p.RecordBatches, all, &room)
+			masked, code := f.maskPartition(exchange, name, p.Partition, p.RecordBatches, all, &room)
 			p.RecordBatches = masked
 			if code != protocol.None {
 				p.ErrorCode = int16(code)
@@ -124,7 +124,7 @@ const maxUnpacked int = 64 << 20
 // maskPartition returns the masked records of a partition, or an error code and no records. It
 // takes their unpacked size from room, and returns no further batches when nothing is left.
 func (f *Filter) maskPartition(
-	x *filter.Exchange, topic string, batches []byte, all masks, room *int,
+	x *filter.Exchange, topic string, partition int32, batches []byte, all masks, room *int,
 ) ([]byte, protocol.Code) {
 	code := protocol.None
 	switch {
@@ -134,8 +134,11 @@ func (f *Filter) maskPartition(
 		code = protocol.UnsupportedForMessageFormat
 	default:
 		out := x.ResponseBuffer(len(batches) + len(batches)/8)
-		batches, code = f.maskBatches(x.Context, out[:0], batches, all, room)
+		batches, code = f.maskBatches(x.Context, out[:0], batches, &all, room)
 		all.countMatches()
+		if all.failures.count > 0 && code != protocol.ReplicaNotAvailable { // else the consumer fetches them again
+			f.reportFailures(&all, partition)
+		}
 	}
 	if code != protocol.None {
 		x.Code = code
@@ -156,7 +159,8 @@ func (f *Filter) checkShareFetch(x *filter.Exchange, q *kmsg.ShareFetchRequest) 
 	return nil, f.ids.Resolve(x, q)
 }
 
-// maskShareFetch masks the records of a response.
+// maskShareFetch masks the records of a response. Omitted records stay acquired: consumers acknowledge
+// acquired offsets without a record as gaps.
 func (f *Filter) maskShareFetch(exchange *filter.Exchange, r *kmsg.ShareFetchResponse) error {
 	rules, _ := exchange.Get().([]*rule)
 	room := math.MaxInt // the response says which records the client has acquired
@@ -179,7 +183,7 @@ func (f *Filter) maskShareFetch(exchange *filter.Exchange, r *kmsg.ShareFetchRes
 			if len(p.Records) == 0 {
 				continue
 			}
-			masked, code := f.maskPartition(exchange, name, p.Records, all, &room)
+			masked, code := f.maskPartition(exchange, name, p.Partition, p.Records, all, &room)
 			p.Records = masked
 			if code != protocol.None {
 				p.ErrorCode = int16(code)

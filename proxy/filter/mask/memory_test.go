@@ -28,7 +28,7 @@ func TestMaskersKeepNoLargeBuffers(t *testing.T) {
 		t.Fatal(err)
 	}
 	before := testheap.LiveAndPooled()
-	out, code := f.maskBatches(t.Context(), nil, batch, masks{value: f.rules[0].paths}, new(maxUnpacked))
+	out, code := f.maskBatches(t.Context(), nil, batch, &masks{value: f.rules[0].paths}, new(maxUnpacked))
 	if code != 0 || len(out) == 0 {
 		t.Fatalf("%d bytes, error code %d", len(out), code)
 	}

@@ -92,7 +92,7 @@ func TestProxy(t *testing.T) {
 		count += 3
 	}
 	rule := mask.Rule{Topics: []string{"cust*"}, Clients: []string{"dev*"}, Remove: []string{"email"}}
-	addr := startProxy(t, b.Addr(), mask.Config{Rules: []mask.Rule{rule}})
+	addr := startProxy(t, b.Addr(), mask.Config{Unreadable: "null", Rules: []mask.Rule{rule}})
 	committed := []kgo.Opt{kgo.ConsumeTopics("customers"), kgo.FetchIsolationLevel(kgo.ReadCommitted())}
 	want := readRecords(t, b.Addr(), count, committed...)
 	same := readRecords(t, addr, count, append(committed, kgo.ClientID("service"))...)

@@ -22,6 +22,14 @@ type masks struct {
 	key, value []path
 	rules      []*rule // that have the paths
 	topic      topicNames
+	failures   failures // in the current partition
+}
+
+// failures are the records that cannot be masked.
+type failures struct {
+	count  int
+	offset int64  // of the last one
+	why    string // without the record's contents
 }
 
 func (m *masks) isEmpty() bool { return len(m.key)+len(m.value) == 0 }
@@ -49,7 +57,7 @@ func newMasker(secret []byte) *masker {
 // error code for the partition. It takes the unpacked size of the records from room, and leaves out
 // the batches for which there is no room.
 func (f *Filter) maskBatches(
-	ctx context.Context, out, batches []byte, all masks, room *int,
+	ctx context.Context, out, batches []byte, all *masks, room *int,
 ) ([]byte, protocol.Code) {
 	for len(batches) >= record.HeaderSize && *room > 0 {
 		if record.Batch(batches).Magic() < 2 {
@@ -67,7 +75,7 @@ func (f *Filter) maskBatches(
 			out = append(out, b...)
 			continue
 		}
-		if out, err = f.appendMasked(ctx, out, b, &all, room); err != nil {
+		if out, err = f.appendMasked(ctx, out, b, all, room); err != nil {
 			if isWaiting(err) {
 				return nil, protocol.ReplicaNotAvailable // consumers try again
 			}
@@ -83,7 +91,7 @@ func (f *Filter) appendMasked(
 	ctx context.Context, out []byte, b record.Batch, all *masks, room *int,
 ) ([]byte, error) {
 	var loaded []schemaKey
-	for {
+	for before := all.failures; ; all.failures = before {
 		m := f.maskers.Get().(*masker)
 		masked, err := record.AppendRewritten(out, b, maxBatch, func(r *record.Record) (bool, error) {
 			return f.maskRecord(m, r, all)
@@ -126,7 +134,7 @@ func (f *Filter) maskRecord(m *masker, r *record.Record, all *masks) (changed bo
 		m.subject = subject{all.topic, true}
 		key, keyChanged, err := f.maskPart(m, all.key, r.Key, schema.LastHeader(r, schema.KeyHeader))
 		if err != nil {
-			if err = f.noteUnreadable(r, "key", err); err != nil {
+			if err = f.noteUnreadable(r, all, "key", err); err != nil {
 				return false, err
 			}
 			r.Key = nil
@@ -140,7 +148,7 @@ func (f *Filter) maskRecord(m *masker, r *record.Record, all *masks) (changed bo
 		m.subject = subject{all.topic, false}
 		value, valueChanged, err := f.maskPart(m, all.value, r.Value, schema.LastHeader(r, schema.ValueHeader))
 		if err != nil {
-			if err = f.noteUnreadable(r, "value", err); err != nil {
+			if err = f.noteUnreadable(r, all, "value", err); err != nil {
 				return false, err
 			}
 			value = nil
@@ -151,16 +159,23 @@ func (f *Filter) maskRecord(m *masker, r *record.Record, all *masks) (changed bo
 	return changed, nil
 }
 
-// noteUnreadable adds a header that says why a key or a value is missing. It returns an error if
-// the record must wait for its schema, or must stop the consumer.
-func (f *Filter) noteUnreadable(r *record.Record, part string, why error) error {
+// noteUnreadable counts a record whose key or value cannot be masked. It returns an error if the record
+// must wait for its schema, is omitted, or stops the consumer. Otherwise it adds a header with the reason.
+func (f *Filter) noteUnreadable(r *record.Record, all *masks, part string, why error) error {
 	if isWaiting(why) {
 		return why
 	}
-	if f.failsRecord {
+	if all.failures.count == 0 || all.failures.offset != r.Offset { // both parts can be unreadable
+		all.failures.count++
+	}
+	all.failures.offset, all.failures.why = r.Offset, "the "+part+" is "+why.Error()
+	switch f.unreadable {
+	case "omit":
+		return record.ErrOmit
+	case "error":
 		return errUnreadable
 	}
-	r.AddHeader(header, []byte("the "+part+" is "+why.Error()))
+	r.AddHeader(header, []byte(all.failures.why))
 	return nil
 }
 

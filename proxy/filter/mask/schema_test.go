@@ -90,7 +90,7 @@ const unusedRegistry = "http://127.0.0.1:1"
 func testFilter(t testing.TB, registry string, r Rule) *Filter {
 	t.Helper()
 	r.Topics = []string{"*"}
-	f, err := New(Config{Secret: testSecret, Registry: remote.Config{URLs: []string{registry}}, Rules: []Rule{r}})
+	f, err := New(Config{Secret: testSecret, Unreadable: "null", Registry: remote.Config{URLs: []string{registry}}, Rules: []Rule{r}})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -134,7 +134,7 @@ func TestRegistry(t *testing.T) {
 	read := func(value string) (string, protocol.Code) {
 		var b record.Builder
 		b.Add(1, nil, []byte(value))
-		out, code := f.maskBatches(t.Context(), nil, b.Bytes(), all, new(maxUnpacked))
+		out, code := f.maskBatches(t.Context(), nil, b.Bytes(), &all, new(maxUnpacked))
 		got := ""
 		if code == 0 {
 			_ = record.Records(out, func(r *record.Record) bool {
