@@ -3,9 +3,10 @@ package where
 import (
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 	"unicode"
+
+	"weir/schema/fieldpath"
 )
 
 // operators are those of a condition, the longer ones first, with their short forms.
@@ -65,7 +66,7 @@ func parseCondition(text string) (c condition, rest string, err error) {
 		return c, "", err
 	}
 	if rest != "" && isQuote(rest[0]) {
-		value, length := unquote(rest)
+		value, length := fieldpath.Unquote(rest)
 		if length == 0 {
 			return c, "", invalid("The quotation mark before “%s” is not closed.", rest[1:])
 		}
@@ -98,7 +99,7 @@ func endOfPath(text string) int {
 			return i
 		}
 		if isQuote(text[i]) && (i == 0 || text[i-1] == '[') {
-			_, length := unquote(text[i:])
+			_, length := fieldpath.Unquote(text[i:])
 			i += max(length-1, 0)
 		}
 	}
@@ -151,32 +152,6 @@ func operatorAt(value string) int {
 		}
 	}
 	return -1
-}
-
-// unquote returns the text in the quotation marks with which a text begins, and their end. In
-// single marks, as in SQL, two marks stand for one.
-func unquote(text string) (value string, end int) {
-	if text[0] == '"' {
-		quoted, err := strconv.QuotedPrefix(text)
-		if err != nil {
-			return "", 0
-		}
-		value, _ = strconv.Unquote(quoted)
-		return value, len(quoted)
-	}
-	var out strings.Builder
-	for i := 1; i < len(text); i++ {
-		switch {
-		case text[i] != '\'':
-			out.WriteByte(text[i])
-		case i+1 < len(text) && text[i+1] == '\'':
-			out.WriteByte('\'')
-			i++
-		default:
-			return out.String(), i + 1
-		}
-	}
-	return "", 0
 }
 
 func wrongCondition(text string) error {

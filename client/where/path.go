@@ -1,6 +1,7 @@
 package where
 
 import (
+	"cmp"
 	"errors"
 	"slices"
 	"strconv"
@@ -40,58 +41,41 @@ type Path struct {
 
 // ParsePath parses the left side of a condition, such as items[0].sku, @key or @headers.type.
 func ParsePath(text string) (*Path, error) {
-	if text = strings.TrimSpace(text); text != "" && isQuote(text[0]) {
-		name, end := unquote(text)
-		if end != len(text) {
-			return nil, invalid("“%s” is not a field. Put quotation marks around the whole path.", text)
+	parsed, err := fieldpath.Parse(text)
+	if text = parsed.Text; errors.Is(err, fieldpath.ErrQuotes) {
+		return nil, invalid("“%s” is not a field. Put quotation marks around the whole path.", text)
+	}
+	if hasSeveralDeepSteps(parsed.Steps) {
+		parsed.Steps, parsed.Invalid = parsed.Literal, errors.New("it can have only one recursive wildcard")
+	}
+	if parsed.Steps == nil {
+		return nil, invalid("“%s” is not a valid path: %w.", text, cmp.Or(err, parsed.Invalid))
+	}
+	p := &Path{text: text, steps: parsed.Steps, literal: parsed.Literal}
+	if parsed.Invalid != nil {
+		p.advice = " It is not a valid path: " + parsed.Invalid.Error() + "."
+	}
+	switch head, rest := parsed.Head, parsed.Rest; head {
+	case "@key":
+		p.root = inKey
+	case "@headers":
+		p.root = inHeaders
+	case "@value":
+		p.isWhole = true
+	case "@timestamp", "@offset", "@partition":
+		if rest == "" {
+			p.attribute = head
 		}
-		text = name
-	}
-	p := &Path{text: text}
-	if strings.HasPrefix(text, ".") { // as in jq
-		text = "$" + text
-	}
-	for name := range strings.SplitSeq(p.text, ".") {
-		p.literal = append(p.literal, fieldpath.Step{Name: name})
-	}
-	if slices.Contains(p.literal, fieldpath.Step{}) {
-		p.literal = nil
-	}
-	var err error
-	if p.steps, err = parseSteps(text); err != nil {
-		if p.literal == nil {
-			return nil, invalid("“%s” is not a valid path: %w.", text, err)
+	case "timestamp", "offset", "partition":
+		p.advice = " For the record's own, use “@" + head + "”."
+	case "value":
+		if rest == "" {
+			p.advice = " For the whole value, use “@value”."
 		}
-		p.steps, p.advice = p.literal, " It is not a valid path: "+err.Error()+"."
-	}
-	first := p.steps[0].Name
-	rest, ok := strings.CutPrefix(text, first) // $.@key is a field of the value
-	if !ok && !strings.HasPrefix(first, "@") {
-		rest, ok = strings.CutPrefix(p.text, "."+first)
-	}
-	if ok {
-		switch strings.ToLower(first) {
-		case "@key":
-			p.root = inKey
-		case "@headers":
-			p.root = inHeaders
-		case "@value":
-			p.isWhole = true
-		case "@timestamp", "@offset", "@partition":
-			if rest == "" {
-				p.attribute = strings.ToLower(first)
-			}
-		case "timestamp", "offset", "partition":
-			p.advice = " For the record's own, use “@" + strings.ToLower(first) + "”."
-		case "value":
-			if rest == "" {
-				p.advice = " For the whole value, use “@value”."
-			}
-		case "key":
-			p.advice = " For the record's key, use “@key" + rest + "”."
-		case "headers", "header", "@header":
-			p.advice = " For a header, use “@headers" + rest + "”."
-		}
+	case "key":
+		p.advice = " For the record's key, use “@key" + rest + "”."
+	case "headers", "header", "@header":
+		p.advice = " For a header, use “@headers" + rest + "”."
 	}
 	if slices.Equal(p.steps, p.literal) || p.root != inValue {
 		p.literal = nil
@@ -109,14 +93,10 @@ func ParsePath(text string) (*Path, error) {
 // needsValue reports whether the path has no result for a value that cannot be decoded.
 func (p *Path) needsValue() bool { return p.root == inValue && p.attribute == "" }
 
-// parseSteps allows one ** at most, because each multiplies the work for a record.
-func parseSteps(text string) ([]fieldpath.Step, error) {
-	steps, err := fieldpath.Parse(text)
+// hasSeveralDeepSteps reports whether a path has more than one **. Each multiplies the work for a record.
+func hasSeveralDeepSteps(steps []fieldpath.Step) bool {
 	isDeep := func(s fieldpath.Step) bool { return s.Kind == fieldpath.AnyPath }
-	if i := slices.IndexFunc(steps, isDeep); slices.ContainsFunc(steps[i+1:], isDeep) {
-		return nil, errors.New("it can have only one recursive wildcard")
-	}
-	return steps, err
+	return slices.ContainsFunc(steps[slices.IndexFunc(steps, isDeep)+1:], isDeep)
 }
 
 // String returns the path as it is written in a condition.

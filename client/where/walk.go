@@ -222,27 +222,27 @@ func (w *walker) bytes(data []byte, steps []fieldpath.Step) bool {
 // headers walks all headers that have the best matching name. All of them must meet !=, so that it
 // excludes the records that = selects.
 func (w *walker) headers(all []kgo.RecordHeader, steps []fieldpath.Step) bool {
-	var best nameMatch
+	var best fieldpath.Match
 	for _, h := range all {
-		if m := matchName(h.Key, steps); m.isAtLeast(best) {
+		if m := fieldpath.MatchName(h.Key, steps); m.IsAtLeast(best) {
 			best = m
 		}
 	}
 	isAny := steps[0].Kind == fieldpath.AnyName || steps[0].Kind == fieldpath.AnyMember
 	if isAny {
-		best = nameMatch{steps: 1, isExact: true}
-	} else if best.steps == 0 {
+		best = fieldpath.Match{Steps: 1, IsExact: true}
+	} else if best.Steps == 0 {
 		return w.missing()
 	}
-	needsAll := w.condition != nil && w.condition.operator == "!=" && len(steps) == best.steps
+	needsAll := w.condition != nil && w.condition.operator == "!=" && len(steps) == best.Steps
 	for _, h := range all {
-		if !isAny && matchName(h.Key, steps) != best {
+		if !isAny && fieldpath.MatchName(h.Key, steps) != best {
 			continue
 		}
-		if w.hasChanged = w.hasChanged || best.isJSONName; !best.isExact && !best.isJSONName {
-			w.path.noteSpelling(steps, best.steps, h.Key)
+		if w.hasChanged = w.hasChanged || best.IsJSONName; !best.IsExact && !best.IsJSONName {
+			w.path.noteSpelling(steps, best.Steps, h.Key)
 		}
-		if met := w.bytes(h.Value, steps[best.steps:]); met != needsAll {
+		if met := w.bytes(h.Value, steps[best.Steps:]); met != needsAll {
 			return met
 		}
 	}
@@ -350,70 +350,18 @@ func (w *walker) members(v jsonText, steps []fieldpath.Step, depth int) bool {
 // find returns the field whose name matches best, and how many steps the name covers. Among equals,
 // the last field wins, as in most JSON parsers.
 func (w *walker) find(object jsonText, steps []fieldpath.Step) (field jsonText, n int) {
-	var best nameMatch
+	var best fieldpath.Match
 	var bestName jsonText
 	for name, rest := object[1:].cutValue(); name != ""; name, rest = rest.cutValue() {
 		var value jsonText
 		value, rest = rest.cutValue()
-		if m := matchName(name.plain(&w.scratch), steps); m.steps > 0 && m.isAtLeast(best) {
+		if m := fieldpath.MatchName(name.plain(&w.scratch), steps); m.Steps > 0 && m.IsAtLeast(best) {
 			best, bestName, field = m, name, value
 		}
 	}
-	w.hasChanged = w.hasChanged || best.isJSONName
-	if best.steps > 0 && !best.isExact && !best.isJSONName {
-		w.path.noteSpelling(steps, best.steps, bestName.plain(&w.scratch))
+	w.hasChanged = w.hasChanged || best.IsJSONName
+	if best.Steps > 0 && !best.IsExact && !best.IsJSONName {
+		w.path.noteSpelling(steps, best.Steps, bestName.plain(&w.scratch))
 	}
-	return field, best.steps
-}
-
-// nameMatch says how well a name, which can contain dots, matches the start of a path.
-type nameMatch struct {
-	steps      int  // 0 if it does not match
-	isExact    bool // the case is the same
-	isJSONName bool // the path has the name in lowerCamelCase
-}
-
-func (m nameMatch) isAtLeast(other nameMatch) bool {
-	return m.steps > other.steps || m.steps == other.steps && (m.isExact || !other.isExact)
-}
-
-func matchName(name string, steps []fieldpath.Step) nameMatch {
-	isExact := true
-	for i := range steps {
-		wanted := steps[i].Name
-		n := len(wanted)
-		if len(name) < n || len(name) > n && name[n] != '.' || !strings.EqualFold(name[:n], wanted) {
-			break
-		}
-		if isExact = isExact && name[:n] == wanted; len(name) == n {
-			return nameMatch{steps: i + 1, isExact: isExact}
-		}
-		name = name[n+1:]
-	}
-	if len(steps) > 0 && isJSONName(steps[0].Name, name) {
-		return nameMatch{steps: 1, isJSONName: true}
-	}
-	return nameMatch{}
-}
-
-// isJSONName reports whether Protobuf's JSON mapping prints a field's name as typed. That mapping omits
-// fields with default values, so the standard form alone would not find a 0.
-func isJSONName(typed, name string) bool {
-	if len(typed) >= len(name) {
-		return false
-	}
-	for i := range len(name) {
-		c := name[i]
-		if c == '_' {
-			continue
-		}
-		if i > 0 && name[i-1] == '_' && 'a' <= c && c <= 'z' {
-			c -= 'a' - 'A'
-		}
-		if typed == "" || typed[0] != c {
-			return false
-		}
-		typed = typed[1:]
-	}
-	return typed == ""
+	return field, best.Steps
 }

@@ -115,7 +115,7 @@ func TestEmptyLists(t *testing.T) {
 func TestMatchesAreCounted(t *testing.T) {
 	t.Parallel()
 	f := startFiltered(t, brokertest.Start(t).Addr(), accessEntry("{topics: [b]}, {allow: true, keys: [CreateTopics]}"),
-		maskEntry("a", "$.phone, Phone"), maskEntry("b", "phone"), encryptEntry(t, "topics: [a]"))
+		maskEntry("a", "$.phone, fone"), maskEntry("b", "phone"), encryptEntry(t, "topics: [a]"))
 	id := f.create("a")
 	for range 3 {
 		f.produce("a")
@@ -130,7 +130,7 @@ func TestMatchesAreCounted(t *testing.T) {
 		`rule_matches_total{cluster="c",filter="3",rule="1",type="mask"} 0`,
 		`rule_matches_total{cluster="c",filter="4",rule="1",type="encrypt"} [1-9]`,
 		`path_matches_total{cluster="c",filter="2",path="\$.phone",rule="1"} 3`,
-		`path_matches_total{cluster="c",filter="2",path="Phone",rule="1"} 0`,
+		`path_matches_total{cluster="c",filter="2",path="fone",rule="1"} 0`,
 	} {
 		if !regexp.MustCompile("weir_proxy_" + want).Match(page.Body.Bytes()) {
 			t.Errorf("the metrics lack %s", want)

@@ -37,9 +37,9 @@ var (
 	pointerEscapes = strings.NewReplacer("~1", "/", "~0", "~")
 )
 
-// Parse parses a path in any of the three notations. Except in a JSON Pointer, a backslash makes the
+// parseSteps parses a path in any of the three notations. Except in a JSON Pointer, a backslash makes the
 // next character a part of the name.
-func Parse(text string) ([]Step, error) {
+func parseSteps(text string) ([]Step, error) {
 	if rest, ok := strings.CutPrefix(text, "/"); ok {
 		return parsePointer(rest)
 	}
@@ -65,18 +65,6 @@ func Parse(text string) ([]Step, error) {
 		default:
 			return nil, fmt.Errorf(`%q is not supported: use [*], [0] or ['name'], or \[ for a bracket in a name`, text)
 		}
-		steps = append(steps, s)
-	}
-	return steps, check(steps)
-}
-
-// ParseDotted parses names with dots between them. Unlike Parse, it takes $, / and brackets as parts
-// of the names.
-func ParseDotted(text string) ([]Step, error) {
-	var steps []Step
-	for text = "." + text; text != ""; {
-		var s Step
-		s, text = cutName(text[1:], ".")
 		steps = append(steps, s)
 	}
 	return steps, check(steps)

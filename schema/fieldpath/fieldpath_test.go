@@ -21,7 +21,7 @@ func TestParse(t *testing.T) {
 		`$ $. $.. / /a/ a..b a.** a[ a[0:2] a[0]b a[?(@.b)]`: nil,
 	} {
 		for text := range strings.FieldsSeq(texts) {
-			got, err := Parse(text)
+			got, err := parseSteps(text)
 			if (err != nil) != (want == nil) || err == nil && !slices.Equal(got, want) {
 				t.Errorf("%s: %v, %v, want %v", text, got, err, want)
 			}

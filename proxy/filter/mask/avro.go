@@ -4,7 +4,9 @@ import (
 	"encoding/binary"
 	"errors"
 	"math"
+	"slices"
 	"strconv"
+	"strings"
 
 	"weir/schema/avro"
 )
@@ -33,17 +35,13 @@ func (m *editor) maskAvro(t *avro.Type, at, depth int, l level) int {
 	}
 	switch t.Kind {
 	case avro.Union:
-		branch, next := readBranch(t, m.in, at)
-		if next < 0 {
-			return -1
-		}
-		return m.maskAvro(branch, next, depth+1, l)
+		return m.maskUnion(t, at, depth+1, l)
 	case avro.Array, avro.Map:
 		return m.maskItems(t, at, depth+1, l, nil)
 	case avro.Record:
 		for i := range t.Fields {
 			f := &t.Fields[i]
-			inner, action := m.enterField(l, []byte(f.Name))
+			inner, action := m.enterField(l, f.Name)
 			at = m.maskAvroField(f, at, depth+1, inner, action)
 			m.leave(inner)
 			if at < 0 {
@@ -53,6 +51,40 @@ func (m *editor) maskAvro(t *avro.Type, at, depth int, l level) int {
 		return at
 	}
 	return scanAvro(t, m.in, at, depth)
+}
+
+// maskUnion masks the value of a union, or the fields in it.
+func (m *editor) maskUnion(t *avro.Type, at, depth int, around level) int {
+	branch, next := readBranch(t, m.in, at)
+	if next < 0 || branch.Kind == avro.Null {
+		return next
+	}
+	defer m.leave(level{start: len(m.positions)})
+	l, a := m.enterBranch(t, branch, around)
+	if a != nil {
+		return m.maskAvroField(&avro.Field{Type: t}, at, depth, l, a)
+	}
+	return m.maskAvro(branch, next, depth, l)
+}
+
+// enterBranch is enterField for the value of a union. Paths can omit the branch. They can also name it as
+// Avro's JSON encoding does, or as the readable form does if it must: {"@type": ..., "value": ...}.
+func (m *editor) enterBranch(union, branch *avro.Type, around level) (level, *action) {
+	names := append(make([]string, 0, 3), branch.FullName())
+	isNull := func(t *avro.Type) bool { return t.Kind == avro.Null }
+	if len(union.Items) > 2 || len(union.Items) == 2 && !slices.ContainsFunc(union.Items, isNull) {
+		names = append(names, "@type")
+		isOwn := func(f avro.Field) bool { return strings.EqualFold(f.Name, wrapped) }
+		if branch.Kind != avro.Record || !slices.ContainsFunc(branch.Fields, isOwn) {
+			names = append(names, wrapped)
+		} else {
+			around = m.passWrapper(around)
+		}
+	}
+	if branch.Kind == avro.Record || branch.Kind == avro.Array || branch.Kind == avro.Map {
+		return m.enterNamed(around, label, names...)
+	}
+	return m.enterNamed(around, wrapper, names...)
 }
 
 // maskAvroField masks a field of a record, or the fields in it.
@@ -113,7 +145,7 @@ func (m *editor) maskItem(t *avro.Type, at, depth int, around level, each *actio
 	a := each
 	l := m.levelFrom(len(m.positions))
 	if each == nil && t.Kind == avro.Map {
-		l, a = m.enterField(around, key)
+		l, a = m.enterKey(around, key)
 	} else if each == nil {
 		l, a = m.enterElement(around)
 	}

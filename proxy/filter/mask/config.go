@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 
@@ -142,29 +143,53 @@ func parseRule(r Rule) (rule, error) {
 	return parsed, err
 }
 
-// addPaths adds each valid reading of the texts: $.a is the field a, but also a in the field "$".
+// addPaths adds each meaning that the texts have in a condition of package where.
 func (r *rule) addPaths(texts []string, a action) error {
 	for _, text := range texts {
+		p, err := fieldpath.Parse(text)
+		if err == nil {
+			err = r.checkHead(p)
+		}
+		if err != nil {
+			return fmt.Errorf("path %q: %w", text, err)
+		}
+		if p.Invalid != nil {
+			r.warnings = append(r.warnings, fmt.Sprintf("path %q: %v", text, p.Invalid))
+		}
 		if r.pathMatches[text] == nil {
 			r.pathMatches[text] = new(atomic.Int64)
 		}
 		add := func(steps []fieldpath.Step, yields bool) {
-			r.paths = append(r.paths, path{segments: steps, action: a, yields: yields, total: r.pathMatches[text]})
+			meaning := path{segments: steps, action: a, yields: yields, total: r.pathMatches[text]}
+			r.paths = append(r.paths, meaning)
+			if len(steps) > 1 && (steps[0].Name == "value" || p.Head == "@value" || p.Head == "@key") {
+				meaning.segments = steps[1:] // the first step is the part of the record
+				r.paths = append(r.paths, meaning)
+			}
 		}
-		dotted, dottedErr := fieldpath.ParseDotted(text)
-		if dottedErr == nil {
-			add(dotted, false)
+		isLiteral := slices.Equal(p.Steps, p.Literal)
+		if p.Literal != nil && !isLiteral {
+			add(p.Literal, false)
 		}
-		switch steps, err := fieldpath.Parse(text); {
-		case err != nil && dottedErr != nil:
-			return fmt.Errorf("path %q: %w", text, err)
-		case err != nil:
-			r.warnings = append(r.warnings, fmt.Sprintf("path %q: %v", text, err))
-		case !slices.Equal(steps, dotted):
-			add(steps, true)
-		}
+		add(p.Steps, !isLiteral && !strings.Contains(text, `\`))
 	}
 	return nil
+}
+
+// checkHead rejects a path to a part of the record that the rule cannot mask.
+func (r *rule) checkHead(p fieldpath.Path) error {
+	var why string
+	switch isPart := p.Head == "@key" || p.Head == "@value"; {
+	case p.Head == "@headers":
+		why = "headers cannot be masked"
+	case isPart && len(p.Steps) == 1:
+		why = "it names no field: use * for all fields"
+	case isPart && r.isKey != (p.Head == "@key"):
+		why = "the rule is for the other part of the record: set part to " + p.Head[1:]
+	default:
+		return nil
+	}
+	return fmt.Errorf("%s; for a field named %s, write $.%s", why, p.Steps[0].Name, p.Text)
 }
 
 // Warnings implements filter.Warner. It reports paths with unsupported parts of JSONPath.

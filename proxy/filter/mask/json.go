@@ -52,11 +52,12 @@ func (m *editor) maskMembers(at, depth int, around level, each *action) int {
 	if at = scanSpace(in, start); at < len(in) && in[at] == end {
 		return at + 1
 	}
+	isLabeled := end == '}' && bytes.HasPrefix(in[at:], []byte(`"@type"`))
 	anyKept := false // of the members so far
 	for {
 		isRemoved := false
 		if end == '}' {
-			at, isRemoved = m.maskJSONField(start, depth, around)
+			at, isRemoved = m.maskJSONField(start, depth, around, isLabeled)
 		} else {
 			at, isRemoved = m.maskJSONElement(start, depth, around, each)
 		}
@@ -93,20 +94,24 @@ func (m *editor) removeMember(start, end int) {
 	m.edits = append(m.edits, edit{start: start, end: end})
 }
 
-// maskJSONField reads a field of an object, and masks it if a path leads there.
-func (m *editor) maskJSONField(at, depth int, around level) (end int, isRemoved bool) {
+// maskJSONField reads a field of an object, and masks it if a path leads there. isLabeled says that
+// the object begins with @type.
+func (m *editor) maskJSONField(at, depth int, around level, isLabeled bool) (end int, isRemoved bool) {
 	name, value := scanName(m.in, at)
 	if value < 0 {
 		return -1, false
-	}
-	if !name.hasEscapes && !around.mayEnter(name.end-name.start-2) {
-		return scanValue(m.in, value, depth), false
 	}
 	text := m.in[name.start+1 : name.end-1]
 	if name.hasEscapes {
 		text = unescape(m.in[name.start:name.end])
 	}
-	l, a := m.enterField(around, text)
+	r := plain
+	if isLabeled && string(text) == wrapped {
+		r = wrapper
+	} else if around.initials&initialOf(text) == 0 {
+		return scanValue(m.in, value, depth), false
+	}
+	l, a := m.enterNamed(around, r, string(text))
 	end = m.maskMember(value, depth, l, a)
 	m.leave(l)
 	return end, a != nil && a.kind == remove

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"maps"
 	"strings"
 	"testing"
 )
@@ -42,6 +43,11 @@ func TestJSON(t *testing.T) {
 		{removed("a.*.b"), `{"a":{"x":{"b":1}},"c":{"b":2}}`, `{"a":{"x":{}},"c":{"b":2}}`},
 		{removed("**.b"), `{"b":1,"a":[{"x":{"b":2}}],"c":3}`, `{"a":[{"x":{}}],"c":3}`},
 		{removed(`a\.b`), `{"a.b":1,"a":{"b":2}}`, `{"a":{"b":2}}`},
+		{removed("a.b"), `{"A.b":1,"a":{"B":2},"a.c":3}`, `{"a":{},"a.c":3}`},
+		{removed("cards.0.n"), `{"cards":[{"n":1},{"n":2,"m":3}]}`, `{"cards":[{},{"m":3}]}`},
+		{removed("codes.404"), `{"codes":{"404":1,"500":2}}`, `{"codes":{"500":2}}`},
+		{removed("id", "straße"), `{"ID":1,"_id":2,"idea":3,"STRAẞE":4}`, `{"_id":2,"idea":3}`},
+		{removed("**.size[cm]"), `{"a":{"size[cm]":1}}`, `{"a":{}}`},
 		{replaced("a", "x\"y"), `{"a":"secret","b":{"a":1}}`, `{"a":"x\"y","b":{"a":1}}`},
 		{replaced("**.a", "0"), `[{"a":"s"},{"a":12},{"a":null},{"a":{"b":1}}]`, `[{"a":"0"},{"a":0},{"a":null},{"a":0}]`},
 		{removed("$.a", "/b/c"), `{"a":1,"b":{"a":2,"c":3}}`, `{"b":{"a":2}}`},
@@ -117,7 +123,7 @@ func hasField(value any, name string) bool {
 	switch v := value.(type) {
 	case map[string]any:
 		for key, inner := range v {
-			if key == name || hasField(inner, name) {
+			if strings.EqualFold(key, name) || hasField(inner, name) {
 				return true
 			}
 		}
@@ -135,7 +141,7 @@ func hasField(value any, name string) bool {
 func removeField(value any, name string) any {
 	switch v := value.(type) {
 	case map[string]any:
-		delete(v, name)
+		maps.DeleteFunc(v, func(key string, _ any) bool { return strings.EqualFold(key, name) })
 		for key := range v {
 			v[key] = removeField(v[key], name)
 		}

@@ -1,13 +1,15 @@
 package mask
 
 import (
+	"strings"
 	"sync/atomic"
+	"unicode/utf8"
 
 	"weir/schema/fieldpath"
 )
 
 // path selects fields of a record. Lists are transparent: a.b is also the field b of each element
-// of the list a.
+// of the list a. A path selects at least the fields that it has in a condition of package where.
 type path struct {
 	segments []fieldpath.Step
 	action   action
@@ -34,13 +36,18 @@ type tracker struct {
 // level is the part of tracker.positions for a value.
 type level struct {
 	start, end int
-	// A bit for the length, modulo 64, of each name that a path expects here. Most fields of a
-	// record are in no path, and their length alone excludes them.
-	lengths uint64
+	// A bit for the first letter of each name that a path expects here. Most fields of a record are
+	// in no path, and that letter alone excludes them.
+	initials uint64
 }
 
-// mayEnter reports whether a path can lead into a field whose name has n bytes.
-func (l level) mayEnter(n int) bool { return l.lengths&(1<<(n%64)) != 0 }
+// initialOf returns the bits of a name in level.initials. Names that can match have one in common.
+func initialOf[T string | []byte](name T) uint64 {
+	if len(name) == 0 || name[0] >= utf8.RuneSelf || name[0] == '_' { // _id is Id in lowerCamelCase
+		return ^uint64(0)
+	}
+	return 1 << ((name[0] | 0x20) % 64)
+}
 
 // begin returns the level of a whole record.
 func (t *tracker) begin(paths []path) level {
@@ -60,9 +67,9 @@ func (t *tracker) levelFrom(start int) level {
 	for _, p := range t.positions[start:] {
 		s := &t.paths[p.path].segments[p.step]
 		if s.Kind != fieldpath.Field {
-			l.lengths = ^uint64(0)
+			l.initials = ^uint64(0)
 		}
-		l.lengths |= 1 << (len(s.Name) % 64)
+		l.initials |= initialOf(s.Name)
 	}
 	return l
 }
@@ -83,50 +90,111 @@ func (t *tracker) add(start int, p position) {
 	}
 }
 
-// enterField returns the level of a field in a value of the level around. If a path ends here, it
-// returns the action of the first such path.
-func (t *tracker) enterField(around level, name []byte) (level, *action) {
-	return t.enterAliased(around, name, nil)
+// enterField returns the level of a field in a value of the level around. The field can have several
+// names. If a path ends here, it returns the action of the first such path.
+func (t *tracker) enterField(around level, names ...string) (level, *action) {
+	return t.enterNamed(around, plain, names...)
 }
 
-// enterAliased is enterField for a field with a second name, unless alias is nil.
-func (t *tracker) enterAliased(around level, name, alias []byte) (level, *action) {
+// role says whether paths can omit a field.
+type role uint8
+
+const (
+	plain   role = iota
+	wrapper      // it may only wrap the value that a path means
+	label        // a wrapper that is no field of its own, around fields or elements: a final * means those
+)
+
+// enterNamed is enterField for a field with a role.
+func (t *tracker) enterNamed(around level, r role, names ...string) (level, *action) {
+	start := len(t.positions)
+	found := len(t.paths)
+	for i := around.start; i < around.end; i++ {
+		p := t.positions[i]
+		steps := t.paths[p.path].segments[p.step:]
+		if r != plain || steps[0].Kind == fieldpath.AnyPath {
+			t.add(start, p)
+		}
+		switch steps[0].Kind {
+		case fieldpath.AnyPath:
+		case fieldpath.AnyName, fieldpath.AnyMember:
+			if r != label || len(steps) > 1 {
+				found = t.step(start, p, found)
+			}
+		default:
+			if n := countSteps(names, steps); n > 0 {
+				found = t.step(start, position{p.path, p.step + n - 1}, found)
+			}
+		}
+	}
+	return t.finish(start, found)
+}
+
+// countSteps returns the number of steps that the first matching name covers, or 0.
+func countSteps(names []string, steps []fieldpath.Step) int {
+	for _, name := range names {
+		if initialOf(name)&initialOf(steps[0].Name) == 0 {
+			continue
+		}
+		if strings.EqualFold(name, steps[0].Name) {
+			return 1
+		}
+		if m := fieldpath.MatchName(name, steps); m.Steps > 0 {
+			return m.Steps
+		}
+	}
+	return 0
+}
+
+// wrapped is the field that package where looks through in {"@type": ..., "value": ...}.
+const wrapped = "value"
+
+// passWrapper returns a level in which paths may also have passed that field, unless they end with it.
+func (t *tracker) passWrapper(around level) level {
+	start := len(t.positions)
+	for _, p := range t.positions[around.start:around.end] {
+		t.add(start, p)
+		if steps := t.paths[p.path].segments[p.step:]; len(steps) > 1 && strings.EqualFold(steps[0].Name, wrapped) {
+			t.add(start, position{p.path, p.step + 1})
+		}
+	}
+	return t.levelFrom(start)
+}
+
+// enterKey is enterField for an entry of a map, which may be shown as such an object.
+func (t *tracker) enterKey(around level, key []byte) (level, *action) {
+	if string(key) == wrapped {
+		return t.enterNamed(around, wrapper, wrapped)
+	}
+	return t.enterField(around, string(key))
+}
+
+// enterElement is enterField for an element of a list. An index selects all elements, because a
+// producer may change their order.
+func (t *tracker) enterElement(around level) (level, *action) {
+	return t.enterUnnamed(around, true, false)
+}
+
+// enterUnnamed is enterElement for a value that may only wrap the list or object that a path means.
+func (t *tracker) enterUnnamed(around level, isElement, mayWrap bool) (level, *action) {
 	start := len(t.positions)
 	found := len(t.paths)
 	for i := around.start; i < around.end; i++ {
 		p := t.positions[i]
 		s := &t.paths[p.path].segments[p.step]
-		switch {
-		case s.Kind == fieldpath.AnyPath:
+		if s.Kind != fieldpath.AnyMember || mayWrap {
 			t.add(start, p)
-		case s.Kind == fieldpath.AnyName, s.Kind == fieldpath.AnyMember,
-			s.Name == string(name), alias != nil && s.Name == string(alias):
+		}
+		if s.Kind == fieldpath.AnyMember || s.Kind == fieldpath.AnyName || isElement && isIndex(s) {
 			found = t.step(start, p, found)
 		}
 	}
 	return t.finish(start, found)
 }
 
-// enterElement is enterField for an element of a list. An index selects all elements, because a
-// producer may change their order.
-func (t *tracker) enterElement(around level) (level, *action) { return t.enterUnnamed(around, false) }
-
-// enterUnnamed is enterElement for a value that may only wrap the list or object that a path means.
-func (t *tracker) enterUnnamed(around level, mayWrap bool) (level, *action) {
-	start := len(t.positions)
-	found := len(t.paths)
-	for i := around.start; i < around.end; i++ {
-		p := t.positions[i]
-		kind := t.paths[p.path].segments[p.step].Kind
-		isElement := kind == fieldpath.AnyMember || kind == fieldpath.Index
-		if !isElement || mayWrap {
-			t.add(start, p)
-		}
-		if isElement || kind == fieldpath.AnyName {
-			found = t.step(start, p, found)
-		}
-	}
-	return t.finish(start, found)
+// isIndex reports whether a step can select an element, as the 0 in cards[0] and cards.0 does.
+func isIndex(s *fieldpath.Step) bool {
+	return s.Kind == fieldpath.Index || s.Name != "" && isDigit(s.Name[0]) && strings.Trim(s.Name, "0123456789") == ""
 }
 
 // step takes the next step of the path at p. If the path ends here, step returns it, unless found

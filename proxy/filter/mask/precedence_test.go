@@ -13,7 +13,7 @@ func TestOtherNotationsDoNotWeakenAPathWithDots(t *testing.T) {
 		r.paths = append(r.paths, parsed.paths...)
 	}
 	var x tracker
-	if _, a := x.enterField(x.begin(r.paths), []byte("e")); a == nil || a.kind != remove {
+	if _, a := x.enterField(x.begin(r.paths), "e"); a == nil || a.kind != remove {
 		t.Errorf("the action is %+v, want remove", a)
 	}
 }

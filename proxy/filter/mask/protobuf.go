@@ -107,7 +107,7 @@ func (m *editor) maskField(t protoreflect.MessageDescriptor, f *field, around sc
 	}
 	inner := scope{level: l, each: a, depth: around.depth + 1}
 	if f.FieldDescriptor != nil && f.IsMap() && a == nil && l.start < l.end {
-		inner.level, inner.each = m.enterField(l, m.readMapKey(f))
+		inner.level, inner.each = m.enterKey(l, m.readMapKey(f))
 		inner.keepsKey = true
 		a = inner.each
 	}
@@ -137,12 +137,12 @@ func (m *editor) enterMessageField(
 ) (level, *action) {
 	switch t.FullName() {
 	case "google.protobuf.Struct", "google.protobuf.Value", "google.protobuf.ListValue":
-		return m.enterUnnamed(around, true) // JSON does not show the fields of these types
+		return m.enterUnnamed(around, t.Name() == "ListValue", true) // JSON does not show the fields of these types
 	}
 	if f.FieldDescriptor == nil {
-		return m.enterField(around, nil)
+		return m.enterField(around, "(unknown fields)") // as in the readable form
 	}
-	l, a := m.enterAliased(around, []byte(f.Name()), []byte(f.JSONName()))
+	l, a := m.enterField(around, string(f.Name()), f.JSONName())
 	if a == nil && f.IsList() && l.start < l.end {
 		return m.enterElement(l)
 	}
