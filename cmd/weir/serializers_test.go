@@ -49,11 +49,11 @@ type recordedStep struct {
 }
 
 // faultOutcomes has what readers make of a serializer's wrong message index. The REST proxy cannot warn
-// its clients, so it follows the index as Confluent's does.
+// its clients, so it follows the index as Confluent's does. What mask delivers is read by a viewer.
 var faultOutcomes = map[string]struct{ viewer, rest, mask string }{
 	"":                   {"right", "right", "right"},
 	"no index":           {"right, with a warning", "rejected", "rejected"},
-	"counts map entries": {"wrong, with a warning", "wrong", "rejected"},
+	"counts map entries": {"wrong, with a warning", "wrong", "wrong, with a warning"},
 	"skips map entries":  {"rejected", "rejected", "rejected"},
 }
 
@@ -210,7 +210,7 @@ func (r *playback) check(reader, want string, value []byte, count int, got readi
 	}
 	outcome := map[[2]int]string{{count, count}: "right", {count, 0}: "wrong", {0, 0}: "rejected"}[[2]int{decoded, right}]
 	outcome = cmp.Or(outcome, "mixed") + strings.Repeat(", with a warning", len(guessWarning.FindAllString(got.output, -1)))
-	if outcome != want || want == "rejected" && reader == "the filter mask" && strings.Contains(fmt.Sprint(got), "ann@") {
+	if outcome != want || reader == "the filter mask" && !strings.HasPrefix(want, "right") && strings.Contains(fmt.Sprint(got), "ann@") {
 		r.Errorf("%s after %d resets: %s is %s, want %s: %q\n%.600s", r.Topic, r.resets, reader, outcome, want, got.values, got.output)
 	}
 }

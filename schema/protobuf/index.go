@@ -15,6 +15,8 @@ import (
 //  3. Some serializers take positions from the compiler's descriptor instead, where implied entries and
 //     groups are among the messages. The stored text does not say where, so each of them may have moved
 //     any message by one position. An index is ambiguous if that lets it mean another message.
+//  4. Some serializers do not count declared entries: Confluent's for JavaScript, and that for Java if it
+//     normalizes schemas.
 
 // MessageType is a message type at its position.
 type MessageType struct {
@@ -22,7 +24,8 @@ type MessageType struct {
 	Nested []MessageType // defined inside the type
 
 	isEntry bool // of a map, so no record has this type
-	implied int  // the number of map<,> fields and groups
+	isGroup bool
+	implied int // the number of map<,> fields and groups
 }
 
 // ListMessageTypes returns the message types at the top level of a schema.
@@ -46,7 +49,7 @@ func listMessageTypes(scope string, messages []*message) (types []MessageType) {
 			groups = append(groups, o.groups...)
 		}
 		for _, g := range groups {
-			t.Nested = append(t.Nested, MessageType{Name: t.Name + "." + g.name})
+			t.Nested = append(t.Nested, MessageType{Name: t.Name + "." + g.name, isGroup: true})
 			t.implied++
 		}
 		for _, f := range m.fields {
@@ -87,42 +90,73 @@ var (
 	errEntryType   = errors.New("it refers to a map entry instead of a message")
 )
 
-// ReadIndex returns the name of the type that the index at the beginning of data selects, and the data
-// after the index.
-func ReadIndex(types []MessageType, data []byte) (name string, rest []byte, isAmbiguous bool, err error) {
-	depth, size := binary.Varint(data)
-	if size <= 0 || depth < 0 || depth > maxIndex {
-		return "", nil, false, errNoIndex
+// CutIndex returns the encoded positions of the index at the beginning of data, and the data after it.
+func CutIndex(data []byte) (positions, rest []byte, err error) {
+	depth, start := binary.Varint(data)
+	if start <= 0 || depth < 0 || depth > maxIndex {
+		return nil, nil, errNoIndex
 	}
-	path := data[size:]
 	if depth == 0 {
-		depth, path = 1, data // the number doubles as the position
+		depth, start = 1, 0 // the number doubles as the position
+	}
+	end := start
+	for range depth {
+		position, size := binary.Varint(data[end:])
+		if size <= 0 || position < 0 {
+			return nil, nil, errUnknownType
+		}
+		end += size
+	}
+	return data[start:end], data[end:], nil
+}
+
+// ReadIndex returns the name of the type that the index at the beginning of data selects by rules 1 and 2,
+// and the data after the index.
+func ReadIndex(types []MessageType, data []byte) (name string, rest []byte, isAmbiguous bool, err error) {
+	positions, rest, err := CutIndex(data)
+	if err != nil {
+		return "", nil, false, err
 	}
 	file := MessageType{Nested: types}
-	found, rest := &file, path
-	for range depth {
-		position, size := binary.Varint(rest)
-		if size <= 0 || position < 0 || position >= int64(len(found.Nested)) {
+	found := &file
+	for path := positions; len(path) > 0; {
+		position, size := binary.Varint(path)
+		if position >= int64(len(found.Nested)) {
 			return "", nil, false, errUnknownType
 		}
-		found, rest = &found.Nested[position], rest[size:]
+		found, path = &found.Nested[position], path[size:]
 	}
 	if found.isEntry {
 		return "", nil, false, errEntryType
 	}
-	return found.Name, rest, file.countMeanings(path[:len(path)-len(rest)]) > 1, nil
+	meanings := 0
+	file.eachMeaning(positions, true, func(string) { meanings++ })
+	return found.Name, rest, meanings > 1, nil
 }
 
-// countMeanings returns the number of types that valid positions inside t can mean by rule 3.
-func (t *MessageType) countMeanings(path []byte) (n int) {
-	if len(path) == 0 {
-		return 1
+// EachMeaning calls visit with each type that the positions of CutIndex can mean by any rule. It may
+// repeat a type.
+func EachMeaning(types []MessageType, positions []byte, visit func(name string)) {
+	file := MessageType{Nested: types}
+	file.eachMeaning(positions, true, visit)
+	file.eachMeaning(positions, false, visit)
+}
+
+// eachMeaning visits the types that positions inside t can mean by rule 3.
+func (t *MessageType) eachMeaning(positions []byte, countsEntries bool, visit func(string)) {
+	if len(positions) == 0 {
+		visit(t.Name)
+		return
 	}
-	position, size := binary.Varint(path)
-	for i := max(0, int(position)-t.implied); i <= int(position) && i < len(t.Nested); i++ {
-		if !t.Nested[i].isEntry {
-			n += t.Nested[i].countMeanings(path[size:])
+	position, size := binary.Varint(positions)
+	var own int64 // the position of the next type
+	for i := range t.Nested {
+		inner := &t.Nested[i]
+		if !inner.isEntry && (own <= position || inner.isGroup) && position <= own+int64(t.implied) {
+			inner.eachMeaning(positions[size:], countsEntries, visit)
+		}
+		if countsEntries || !inner.isEntry {
+			own++
 		}
 	}
-	return n
 }

@@ -1,6 +1,7 @@
 package protobuf
 
 import (
+	"slices"
 	"strings"
 	"testing"
 )
@@ -46,6 +47,30 @@ func TestReadIndex(t *testing.T) {
 		}
 		if got != c.want || err == nil && string(rest) != "data" {
 			t.Errorf("%q in %.60s: got %s before %q, want %s", c.index, c.text, got, rest, c.want)
+		}
+	}
+}
+
+func TestEachMeaning(t *testing.T) {
+	for _, c := range []struct{ text, positions, want string }{
+		{declaredEntry, "\x02", "Other"},
+		{declaredEntry, "\x00\x00", "Event.Customer"},
+		{declaredEntry, "\x00\x02", "Event.Customer Event.Product"},
+		{declaredEntry, "\x00\x06", "Event.Shop"},
+		{declaredEntry, "\x00\x08", ""},
+		{impliedEntry, "\x00\x02", "Event.Customer Event.Product"},
+		{impliedEntry, "\x00\x06", "Event.Shop"},
+		{withGroup, "\x00\x00", "p.Event.Customer p.Event.Extra"},
+	} {
+		types, err := ListMessageTypes(c.text)
+		if err != nil {
+			t.Fatal(err)
+		}
+		var names []string
+		EachMeaning(types, []byte(c.positions), func(name string) { names = append(names, name) })
+		slices.Sort(names)
+		if got := strings.Join(slices.Compact(names), " "); got != c.want {
+			t.Errorf("%q in %.60s: got %q, want %q", c.positions, c.text, got, c.want)
 		}
 	}
 }

@@ -19,6 +19,8 @@ type Resolved struct {
 	Imports []schema.Import
 	// IsOwned means that the id is known to belong to one of the subjects.
 	IsOwned bool
+
+	in []string // each selects a context that has the schema: see getResolved
 }
 
 // ErrAmbiguous is the error for an id that can mean different schemas, because ids repeat across contexts.
@@ -54,7 +56,9 @@ func (c *Client) Resolve(ctx context.Context, id schema.ID, subjects ...string) 
 		matches = []string{preferred}
 	case len(matches) > 0:
 	case preferred != "" || len(subjects) == 0:
-		return c.getResolved(ctx, path, "")
+		found, err := c.getResolved(ctx, path, "")
+		found.in = []string{preferred}
+		return found, err
 	default: // the registry has one context, does not list them, or lacks the id
 		return c.getResolved(ctx, path, subjects[0])
 	}
@@ -71,7 +75,7 @@ func (c *Client) Resolve(ctx context.Context, id schema.ID, subjects ...string) 
 				"such topics, end the registry's URL with /contexts/NAME", ErrAmbiguous, matches[0], matches[max(i, 1)])
 		}
 	}
-	first.IsOwned = isOwned
+	first.IsOwned, first.in = isOwned, matches
 	return first, nil
 }
 
@@ -256,6 +260,7 @@ func findContexts(
 
 // getResolved returns the schema at path. subject may be empty, or only a context.
 func (c *Client) getResolved(ctx context.Context, path, subject string) (r Resolved, err error) {
+	r.in = []string{subject}
 	if path += "?referenceFormat=qualified"; subject != "" {
 		path += "&subject=" + url.QueryEscape(subject)
 	}

@@ -42,6 +42,8 @@ type Rule struct {
 	ExceptUsers filter.Users `yaml:"except-users"` // users that see the records as they are
 	Clients     []string     `yaml:"clients"`      // client ids; none: all
 	Part        string       `yaml:"part"`         // "value" (the default) or "key"
+	// Message is the full name of the type of all Protobuf records. It replaces their message index.
+	Message string `yaml:"message"`
 
 	Remove  []string      `yaml:"remove"` // paths of fields
 	Hash    []string      `yaml:"hash"`
@@ -98,13 +100,16 @@ func New(c Config) (*Filter, error) {
 		if len(r.Hash) > 0 && len(c.Secret) < minSecret {
 			return nil, fmt.Errorf("rule %d: hashes need a secret of at least %d characters", i+1, minSecret)
 		}
+		if r.Message != "" && len(c.Registry.URLs) == 0 {
+			return nil, fmt.Errorf("rule %d: message needs the schemas of the records: set registry", i+1)
+		}
 		f.rules = append(f.rules, parsed)
 	}
 	if err := c.Registry.Check(); err != nil {
 		return nil, err
 	}
 	if len(c.Registry.URLs) > 0 {
-		f.schemas = newSchemas(c.Registry)
+		f.schemas = newSchemas(c.Registry, f.log)
 	}
 	secret := []byte(c.Secret)
 	f.maskers.New = func() any { return newMasker(secret) }
@@ -160,7 +165,8 @@ func (r *rule) addPaths(texts []string, a action) error {
 			r.pathMatches[text] = new(atomic.Int64)
 		}
 		add := func(steps []fieldpath.Step, yields bool) {
-			meaning := path{segments: steps, action: a, yields: yields, total: r.pathMatches[text]}
+			meaning := path{segments: steps, action: a, yields: yields, message: strings.TrimPrefix(r.Message, "."),
+				total: r.pathMatches[text]}
 			r.paths = append(r.paths, meaning)
 			if len(steps) > 1 && (steps[0].Name == "value" || p.Head == "@value" || p.Head == "@key") {
 				meaning.segments = steps[1:] // the first step is the part of the record

@@ -8,7 +8,7 @@
 // get POLICY_VIOLATION if they enable errors.deadletterqueue.copy.record.enable for a share group, or change
 // the dead-letter topic of a group that has it.
 //
-// A Protobuf record is unreadable if it has no message index, or an ambiguous one: if a message has a map
-// field or a group, serializers number its nested messages differently, except the first. The filter notices
-// within 10 seconds that another context of the registry has got the id of a cached schema.
+// A Protobuf record is masked as every type that it can have: see protobuf_types.go. The filter notices
+// within 10 seconds that a subject has a new version, or that another context of the registry has got the
+// id of a cached schema.
 package mask

@@ -10,6 +10,8 @@ type editor struct {
 	from int   // the bytes of in before it are in out, or have been removed
 	err  error // why a removed field has no new value
 
+	readings []reading // of the current Protobuf message, after those of the messages around it
+
 	// For texts in JSON: the changes of the current one, and the shapes of earlier ones.
 	edits  []edit
 	shapes [2]shape

@@ -31,7 +31,7 @@ func (f *Filter) maskPart(m *masker, paths []path, data, header []byte) ([]byte,
 			return masked, changed, err
 		}
 	}
-	return masked, false, err
+	return data, false, err
 }
 
 func isWaiting(err error) bool {
@@ -50,16 +50,8 @@ func (f *Filter) maskByHeader(m *masker, paths []path, data, header []byte) ([]b
 	if err != nil {
 		return nil, false, err
 	}
-	// The indexes must end with the header, or the filter and consumers would read different messages.
-	if p, ok := format.(*protobufFormat); !ok {
-		index = nil
-	} else if _, rest, err := p.codec.ReadMessageType(index); err != nil || len(rest) > 0 {
-		return nil, false, errNotProtobuf
+	if p, ok := format.(*protobufFormat); ok {
+		return p.maskWithHeader(&m.editor, paths, index, data)
 	}
-	m.joined = append(append(m.joined[:0], index...), data...)
-	masked, changed, err := format.mask(&m.editor, paths, m.joined)
-	if err != nil || !changed {
-		return data, false, err
-	}
-	return masked[len(index):], true, nil
+	return format.mask(&m.editor, paths, data)
 }

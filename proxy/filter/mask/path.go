@@ -13,6 +13,7 @@ import (
 type path struct {
 	segments []fieldpath.Step
 	action   action
+	message  string // see Rule.Message
 	// yields is set for JSONPath and JSON Pointer. A path with dots takes precedence over them, as
 	// docs/filters/mask.md promises: its action may hide more.
 	yields bool
@@ -31,6 +32,7 @@ type tracker struct {
 	// The positions of the current value, after those of the values around it.
 	positions []position
 	ends      []int // how often each path has matched in the record
+	isCounted bool  // the current field has matched as a field of another Protobuf type
 }
 
 // level is the part of tracker.positions for a value.
@@ -51,14 +53,24 @@ func initialOf[T string | []byte](name T) uint64 {
 
 // begin returns the level of a whole record.
 func (t *tracker) begin(paths []path) level {
+	t.follow(paths)
+	return t.enterRecord(0, len(paths))
+}
+
+// follow begins with a record, without its level.
+func (t *tracker) follow(paths []path) {
 	t.paths = paths
 	t.positions = t.positions[:0]
-	t.ends = t.ends[:0]
-	for i := range paths {
-		t.ends = append(t.ends, 0)
-		t.add(0, position{i, 0})
+	t.ends = append(t.ends[:0], make([]int, len(paths))...)
+}
+
+// enterRecord returns the level of a whole record for a range of the paths.
+func (t *tracker) enterRecord(from, to int) level {
+	start := len(t.positions)
+	for i := from; i < to; i++ {
+		t.add(start, position{i, 0})
 	}
-	return t.levelFrom(0)
+	return t.levelFrom(start)
 }
 
 // levelFrom returns the level of the positions from start on.
@@ -201,8 +213,10 @@ func isIndex(s *fieldpath.Step) bool {
 // takes precedence.
 func (t *tracker) step(start int, p position, found int) int {
 	if p.step+1 == len(t.paths[p.path].segments) {
-		t.ends[p.path]++
-		t.paths[p.path].matches++
+		if !t.isCounted {
+			t.ends[p.path]++
+			t.paths[p.path].matches++
+		}
 		if found < len(t.paths) && t.paths[found].yields != t.paths[p.path].yields {
 			if t.paths[found].yields {
 				return p.path

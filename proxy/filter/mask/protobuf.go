@@ -1,63 +1,47 @@
 package mask
 
 import (
-	"errors"
 	"slices"
 	"strconv"
 
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/reflect/protoreflect"
 
-	"weir/schema/protobuf"
 	"weir/schema/serde"
 )
-
-// protobufFormat is the binary encoding of the messages of a schema.
-type protobufFormat struct{ codec *serde.Codec }
-
-var (
-	errNotProtobuf    = errors.New("not valid Protobuf for its schema")
-	errNoIndex        = errors.New("valid Protobuf without a message index, so its message type is unknown")
-	errAmbiguousIndex = errors.New("encoded with an ambiguous message index, because serializers count the nested " +
-		"messages beside a map or a group differently; declare the message at the top level of the schema")
-)
-
-func (f *protobufFormat) mask(m *editor, paths []path, data []byte) ([]byte, bool, error) {
-	name, content, isAmbiguous, err := protobuf.ReadIndex(f.codec.MessageTypes(), data)
-	switch {
-	case f.codec.MayLackIndex(data):
-		return nil, false, errNoIndex
-	case err != nil:
-		return nil, false, errNotProtobuf
-	case isAmbiguous:
-		return nil, false, errAmbiguousIndex
-	}
-	s := scope{level: m.open(paths, data)}
-	if !m.maskMessage(f.codec.FindMessageType(name), len(data)-len(content), len(data), s) {
-		return nil, false, errNotProtobuf
-	}
-	masked, changed := m.close()
-	return masked, changed, nil
-}
 
 // scope says what happens to the fields of a message.
 type scope struct {
 	level            // the paths that lead into the message
 	each     *action // applies to all fields, unless it is nil
 	keepsKey bool    // the message is an entry of a map: each does not apply to its key
-	depth    int     // the number of messages around
+}
+
+func (s *scope) isEmpty() bool { return s.each == nil && s.start == s.end }
+
+// reading is a message as one of the types that it can have, or a field of it.
+type reading struct {
+	message messageType                  // nil for a field with another kind of value
+	field   protoreflect.FieldDescriptor // nil for a whole record, and if the type lacks the field
+	scope
 }
 
 // maskMessage masks the fields of the message between two positions. It returns false for data that
-// is no message, or that could hide a field.
-func (m *editor) maskMessage(t protoreflect.MessageDescriptor, at, end int, s scope) bool {
-	if s.each == nil && s.start == s.end {
-		return true // no path leads into the message
+// is no message, or that could hide a field. depth is the number of messages around it.
+func (m *editor) maskMessage(all []reading, at, end, depth int) bool {
+	isEntered := false
+	for i := range all {
+		r := &all[i]
+		// The type of a message in an Any can be unknown to the registry.
+		if r.each == nil && !r.isEmpty() && r.message.FullName() == "google.protobuf.Any" {
+			return false
+		}
+		isEntered = isEntered || !r.isEmpty()
 	}
-	// The type of a message in an Any can be unknown to the registry.
-	if s.depth > maxNesting || s.each == nil && t.FullName() == "google.protobuf.Any" {
-		return false
+	if !isEntered || depth > maxNesting {
+		return !isEntered
 	}
+	positions, readings := len(m.positions), len(m.readings)
 	for at < end {
 		number, kind, tagSize := protowire.ConsumeTag(m.in[at:end])
 		if tagSize < 0 {
@@ -68,16 +52,20 @@ func (m *editor) maskMessage(t protoreflect.MessageDescriptor, at, end int, s sc
 		if size < 0 {
 			return false
 		}
-		f := field{
-			FieldDescriptor: t.Fields().ByNumber(number),
-			wire:            kind,
-			start:           at,
-			value:           value,
-			end:             value + size,
+		f := field{wire: kind, start: at, value: value, end: value + size}
+		isSelected := false
+		for i := range all {
+			f.FieldDescriptor = all[i].message.Fields().ByNumber(number)
+			s := m.enterValue(&all[i], &f)
+			m.readings = append(m.readings, reading{field: f.FieldDescriptor, scope: s})
+			m.isCounted = m.isCounted || s.each != nil
+			isSelected = isSelected || !s.isEmpty()
 		}
-		if !m.maskField(t, &f, s) {
+		m.isCounted = false
+		if isSelected && !m.maskField(m.readings[readings:], &f, depth) {
 			return false
 		}
+		m.positions, m.readings = m.positions[:positions], m.readings[:readings]
 		at = f.end
 	}
 	return true
@@ -85,47 +73,100 @@ func (m *editor) maskMessage(t protoreflect.MessageDescriptor, at, end int, s sc
 
 // field is a field of a message. A repeated field can come several times.
 type field struct {
-	protoreflect.FieldDescriptor // nil if the schema lacks the field
+	protoreflect.FieldDescriptor // in one reading; nil if its type lacks the field
 	wire                         protowire.Type
 	start, value, end            int // positions of the tag, the value and what follows
 }
 
-// maskField masks a field of a message of type t.
-func (m *editor) maskField(t protoreflect.MessageDescriptor, f *field, around scope) bool {
-	l := m.levelFrom(len(m.positions))
-	defer m.leave(l)
-	a := around.each
-	isKey := t.IsMapEntry() && f.FieldDescriptor != nil && f.Number() == 1
-	switch {
-	case isKey && (a == nil || around.keepsKey):
-		return true
-	case a != nil:
-	case t.IsMapEntry():
-		l = around.level
+// enterValue returns the scope of a field's value. Its action applies to the whole value.
+func (m *editor) enterValue(around *reading, f *field) (s scope) {
+	if around.isEmpty() {
+		return s
+	}
+	isEntry := around.message.IsMapEntry()
+	switch isKey := isEntry && f.FieldDescriptor != nil && f.Number() == 1; {
+	case isKey && (around.each == nil || around.keepsKey):
+	case around.each != nil:
+		s.each = around.each
+	case isEntry:
+		s.level = around.level
 	default:
-		l, a = m.enterMessageField(t, f, around.level)
+		s.level, s.each = m.enterMessageField(around.message, f, around.level)
 	}
-	inner := scope{level: l, each: a, depth: around.depth + 1}
-	if f.FieldDescriptor != nil && f.IsMap() && a == nil && l.start < l.end {
-		inner.level, inner.each = m.enterKey(l, m.readMapKey(f))
-		inner.keepsKey = true
-		a = inner.each
+	if s.each == nil && !s.isEmpty() && f.FieldDescriptor != nil && f.IsMap() {
+		s.level, s.each = m.enterKey(s.level, m.readMapKey(f))
+		s.keepsKey = true
 	}
-	switch {
-	case a == nil && inner.start == inner.end:
-		return true
-	case a != nil && a.kind == remove:
-		m.removeField(f)
-		return true
-	case f.FieldDescriptor == nil || !f.hasItsType():
-		if a != nil {
+	return s
+}
+
+// maskField masks a field so that no reading reveals what a path selects.
+func (m *editor) maskField(all []reading, f *field, depth int) bool {
+	// No producer of a type writes a value that does not fit it. Such readings count only if none fits.
+	fitting := all[:0]
+	var isSelected, isSelectedUnknown, mayHide bool
+	for _, r := range all {
+		switch f.FieldDescriptor = r.field; {
+		case r.field != nil && f.hasItsType() && (len(all) == 1 || m.isWellFormed(f)):
+			r.message = r.field.Message()
+			fitting = append(fitting, r)
+		case r.each != nil:
+			isSelected, isSelectedUnknown = true, isSelectedUnknown || r.field == nil
+		case r.field != nil:
+			mayHide = mayHide || !r.isEmpty()
+		}
+	}
+	if len(fitting) == 0 {
+		if isSelected {
 			m.cut(f.start, f.end)
 		}
-		return a != nil || f.FieldDescriptor == nil
-	case f.Message() != nil:
-		return m.maskNested(f, inner)
-	case a != nil:
-		return m.changeScalars(f, a)
+		return isSelected || !mayHide
+	}
+	chosen, mustRemove := chooseAction(fitting)
+	switch {
+	case mustRemove || chosen == nil && isSelectedUnknown:
+		// A required field must stay.
+		i := slices.IndexFunc(fitting, func(r reading) bool { return r.field.Cardinality() == protoreflect.Required })
+		f.FieldDescriptor = fitting[max(i, 0)].field
+		m.removeField(f)
+		return true
+	case chosen != nil && chosen.message == nil:
+		f.FieldDescriptor = chosen.field
+		return m.changeScalars(f, chosen.each)
+	}
+	nested := slices.DeleteFunc(fitting, func(r reading) bool { return r.message == nil })
+	isEntered := slices.ContainsFunc(nested, func(r reading) bool { return !r.isEmpty() })
+	return !isEntered || m.maskNested(nested, f, depth+1)
+}
+
+// chooseAction returns the first reading of a field with an action, or nil. The field must be removed if any
+// action says so, or if a new value of one type might be invalid for another.
+func chooseAction(all []reading) (chosen *reading, mustRemove bool) {
+	for i := range all {
+		if a := all[i].each; a != nil && a.kind == remove {
+			return nil, true
+		} else if a != nil && chosen == nil {
+			chosen = &all[i]
+		}
+	}
+	return chosen, chosen != nil && slices.ContainsFunc(all, func(r reading) bool {
+		areVersions := r.field.FullName() == chosen.field.FullName() && r.message == nil && chosen.message == nil
+		return r.field.Kind() != chosen.field.Kind() && !areVersions
+	})
+}
+
+// isWellFormed reports whether a value consists of fields, if its type is a message.
+func (m *editor) isWellFormed(f *field) bool {
+	if f.Kind() != protoreflect.MessageKind {
+		return true
+	}
+	content, _ := protowire.ConsumeBytes(m.in[f.value:f.end])
+	for len(content) > 0 {
+		_, _, size := protowire.ConsumeField(content)
+		if size < 0 {
+			return false
+		}
+		content = content[size:]
 	}
 	return true
 }
@@ -164,7 +205,7 @@ func (f *field) isPacked() bool {
 
 // removeField removes a field. A required one becomes zero.
 func (m *editor) removeField(f *field) {
-	if f.FieldDescriptor == nil || f.Cardinality() != protoreflect.Required {
+	if f.Cardinality() != protoreflect.Required {
 		m.cut(f.start, f.end)
 		return
 	}
@@ -213,7 +254,7 @@ func (m *editor) readMapKey(f *field) []byte {
 }
 
 // maskNested masks a message in a field, and changes its length.
-func (m *editor) maskNested(f *field, s scope) bool {
+func (m *editor) maskNested(all []reading, f *field, depth int) bool {
 	if f.wire != protowire.BytesType {
 		return false // groups, which few schemas have
 	}
@@ -221,7 +262,7 @@ func (m *editor) maskNested(f *field, s scope) bool {
 	content := f.value + lengthSize
 	m.cut(f.value, content)
 	start := len(m.out)
-	if !m.maskMessage(f.Message(), content, f.end, s) {
+	if !m.maskMessage(all, content, f.end, depth) {
 		return false
 	}
 	m.cut(f.end, f.end)

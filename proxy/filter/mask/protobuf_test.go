@@ -1,7 +1,6 @@
 package mask
 
 import (
-	"errors"
 	"strings"
 	"testing"
 
@@ -122,7 +121,7 @@ func FuzzSchemas(f *testing.F) {
 	})
 }
 
-// Writers, readers and the filter agree on a nested message that follows a map, or the record is unreadable.
+// Writers, readers and the filter agree on a nested message that follows a map.
 func TestProtobufMessageAfterMap(t *testing.T) {
 	const (
 		nested   = `message Customer { string email = 1; } message Product { string title = 1; } }`
@@ -130,23 +129,19 @@ func TestProtobufMessageAfterMap(t *testing.T) {
 		declared = `syntax = "proto3"; message Event { repeated TagsEntry tags = 1; ` +
 			`message TagsEntry { option map_entry = true; string key = 1; string value = 2; } ` + nested
 	)
-	for _, c := range []struct {
-		text, index string
-		want        error
-	}{{declared, "\x04\x00\x02", nil}, {implied, "\x04\x00\x00", nil}, {implied, "\x04\x00\x02", errAmbiguousIndex}} {
+	for text, own := range map[string]string{declared: "\x04\x00\x02", implied: "\x04\x00\x00"} {
 		f := testFilter(t, unusedRegistry, Rule{Remove: []string{"email"}})
-		f.schemas.known.Store(schemaKey{id: schema.ID{Number: 1}}, newTestFormat(t, schema.Protobuf, c.text), 1)
-		prefix := "\x00\x00\x00\x00\x01" + c.index
-		got, _, err := f.maskData(newMasker([]byte(testSecret)), f.rules[0].paths, []byte(prefix+"\n\x03ann"))
-		if !errors.Is(err, c.want) || err == nil && string(got) != prefix {
-			t.Errorf("%q in %s: got %q, error %v", c.index, c.text, got, err)
+		f.schemas.known.Store(schemaKey{id: schema.ID{Number: 1}}, newTestFormat(t, schema.Protobuf, text), 1)
+		// The last index can mean only Product.
+		for index, want := range map[string]string{"\x04\x00\x00": "", "\x04\x00\x02": "", "\x04\x00\x04": "\n\x03ann"} {
+			prefix := "\x00\x00\x00\x00\x01" + index
+			got, _, err := f.maskData(newMasker([]byte(testSecret)), f.rules[0].paths, []byte(prefix+"\n\x03ann"))
+			if err != nil || string(got) != prefix+want {
+				t.Errorf("%q in %s: got %q, error %v", index, text, got, err)
+			}
 		}
-		s, err := readable.Parse(schema.Protobuf, c.text, nil)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if written, err := s.Type("Customer"); err != nil || c.want == nil && string(written.Index()) != c.index {
-			t.Errorf("%s: Customer is not written as %q: %v", c.text, c.index, err)
+		if written, err := must(readable.Parse(schema.Protobuf, text, nil)).Type("Customer"); err != nil || string(written.Index()) != own {
+			t.Errorf("%s: Customer is not written as %q: %v", text, own, err)
 		}
 	}
 }

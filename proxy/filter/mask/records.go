@@ -40,7 +40,6 @@ type masker struct {
 	subject subject // of the key or value that is being masked
 	key     []byte  // the masked key of the current record
 	data    []byte  // the last masked data that has a schema
-	joined  []byte  // the message indexes of an id header, and the data
 	// The size of the keys and values in the batch, and of the largest of them.
 	unpacked, largest int
 }
@@ -50,7 +49,8 @@ type masker struct {
 const maxKept = 1 << 20
 
 func newMasker(secret []byte) *masker {
-	return &masker{editor: editor{hasher: newHasher(secret)}, key: []byte{}} // an empty key must not become null
+	// An empty key or value must not become null.
+	return &masker{editor: editor{hasher: newHasher(secret), out: []byte{}}, key: []byte{}}
 }
 
 // maskBatches appends a run of batches with masked records to out. If it cannot, it returns the

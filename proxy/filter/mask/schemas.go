@@ -2,11 +2,15 @@ package mask
 
 import (
 	"context"
+	"crypto/sha256"
 	"errors"
 	"fmt"
+	"log/slog"
+	"slices"
 	"time"
 
 	"weir/internal/sys/steady"
+	"weir/internal/text/repeats"
 	"weir/schema"
 	"weir/schema/avro"
 	"weir/schema/remote"
@@ -21,7 +25,8 @@ const (
 	// answer or did not have it. The registries of a cluster learn of a new schema one after the
 	// other.
 	retryAfter = 500 * time.Millisecond
-	// recheckAfter is how long the meaning of an id is trusted. Another context can get the same id.
+	// recheckAfter is how long the meaning of an id is trusted. Another context can get the same id,
+	// and its subject can get a new version.
 	recheckAfter = 10 * time.Second
 	// recheckTimeout replaces patience for a recheck, whose last result is good enough until it ends.
 	recheckTimeout = 250 * time.Millisecond
@@ -63,7 +68,8 @@ type topicNames struct{ client, broker string }
 
 // meaning is what an id has meant at the last lookup.
 type meaning struct {
-	format format
+	format   format         // nil if the registry has responded, but not with all versions
+	versions []*serde.Codec // for Protobuf: see loadVersions
 	// isDecided means that the id belonged to the subject, or was ambiguous.
 	isDecided bool
 }
@@ -71,14 +77,18 @@ type meaning struct {
 // schemas has the formats of schemas.
 type schemas struct {
 	registry *remote.Client
-	known    *remote.Cache[schemaKey, format]  // for recheckAfter
-	last     *remote.Cache[schemaKey, meaning] // without expiry, for the outages of the registry
+	known    *remote.Cache[schemaKey, format]               // for recheckAfter
+	last     *remote.Cache[schemaKey, meaning]              // without expiry, for the outages of the registry
+	codecs   *remote.Cache[[sha256.Size]byte, *serde.Codec] // of versions
+	log      *slog.Logger
+	logged   repeats.Filter // by topic
 }
 
-func newSchemas(setup remote.Config) *schemas {
+func newSchemas(setup remote.Config, log *slog.Logger) *schemas {
 	setup.MaxConnections = maxConnections
 	return &schemas{registry: remote.New(setup), known: remote.NewCache[schemaKey, format](maxKnown),
-		last: remote.NewCache[schemaKey, meaning](maxKnown)}
+		last:   remote.NewCache[schemaKey, meaning](maxKnown),
+		codecs: remote.NewCache[[sha256.Size]byte, *serde.Codec](maxKnown), log: log}
 }
 
 // missingSchema is the error for a schema that the registry was not asked for yet.
@@ -119,11 +129,11 @@ func (s *schemas) load(ctx context.Context, key schemaKey) bool {
 
 // keepLast lets find return the last format of a schema again, if there is one.
 func (s *schemas) keepLast(key schemaKey) bool {
-	last, ok := s.last.Get(key)
-	if ok {
+	last, _ := s.last.Get(key)
+	if last.format != nil {
 		s.known.StoreFor(recheckAfter, key, last.format, 1)
 	}
-	return ok
+	return last.format != nil
 }
 
 // lookUp fetches a schema and stores its format. The error means that the registry has not decided.
@@ -131,7 +141,8 @@ func (s *schemas) lookUp(key schemaKey) (format, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), lookupTimeout)
 	defer cancel()
 	subjects := key.subject.names()
-	m, isKnown := s.last.Get(key)
+	m, _ := s.last.Get(key)
+	isKnown := m.format != nil
 	found, err := s.registry.Resolve(ctx, key.id, subjects...)
 	if isMissing(err) && !isKnown {
 		_ = steady.Sleep(ctx, retryAfter) // Resolve reports the end of ctx
@@ -140,10 +151,21 @@ func (s *schemas) lookUp(key schemaKey) (format, error) {
 	// Records outlive the deletion of their schema. The id then keeps its meaning, even if another
 	// context's schema is now the only match.
 	switch {
-	case err == nil && (found.IsOwned || !m.isDecided):
-		m = meaning{newFormat(key.id, schema.Type(found.Format()), found.Text, found.Imports), found.IsOwned}
+	case err == nil && (found.IsOwned || !m.isDecided || !isKnown):
+		m.format, m.isDecided = newFormat(key.id, schema.Type(found.Format()), found.Text, found.Imports), found.IsOwned
+		if own, ok := m.format.(*protobufFormat); ok {
+			if m.versions, err = s.loadVersions(ctx, key, found, m.versions); err != nil {
+				if !errors.As(err, new(*remote.Unreachable)) { // the last format may lack a version
+					m.format = nil
+					s.last.Store(key, m, 1)
+					s.known.Remove(key)
+				}
+				return nil, err
+			}
+			own.versions = append(own.versions, m.versions...)
+		}
 	case errors.Is(err, remote.ErrAmbiguous):
-		m = meaning{unreadable{fmt.Errorf("encoded with schema %s, but %w", key.id, err)}, true}
+		m.format, m.isDecided = unreadable{fmt.Errorf("encoded with schema %s, but %w", key.id, err)}, true
 	case err != nil && !isMissing(err):
 		return nil, err
 	case !isKnown:
@@ -152,6 +174,50 @@ func (s *schemas) lookUp(key schemaKey) (format, error) {
 	s.last.Store(key, m, 1)
 	s.known.StoreFor(recheckAfter, key, m.format, 1)
 	return m.format, nil
+}
+
+// loadVersions returns the Protobuf schemas from which the producer of a record may have generated its
+// class: all versions of the subjects. It keeps the known ones, because classes outlive their deletion.
+func (s *schemas) loadVersions(
+	ctx context.Context, key schemaKey, found remote.Resolved, known []*serde.Codec,
+) ([]*serde.Codec, error) {
+	related, err := s.registry.ListRelated(ctx, key.id, found, key.subject.names()...)
+	all := slices.Clone(known)
+	for i := 0; i < len(related) && err == nil; i++ {
+		v := &related[i]
+		if schema.Type(v.Format()) != schema.Protobuf {
+			continue
+		}
+		var codec *serde.Codec
+		if codec, err = s.parseVersion(ctx, v); err != nil {
+			err = fmt.Errorf("cannot use version %d of subject %.200s; delete it permanently if no producer has it: %w",
+				v.Number, v.Subject, err)
+		} else if !slices.Contains(all, codec) {
+			all = append(all, codec)
+		}
+	}
+	if topic := key.subject.topic.broker; err != nil && s.logged.IsNew(time.Now(), time.Minute, topic) {
+		s.log.Warn("Protobuf records cannot be masked without the versions of their schema",
+			"topic", topic, "error", err.Error())
+	}
+	return all, err
+}
+
+// parseVersion parses a version once, although each id of its subject needs it at each recheck.
+func (s *schemas) parseVersion(ctx context.Context, v *remote.Version) (*serde.Codec, error) {
+	key := sha256.Sum256(fmt.Appendf(nil, "%q %d %q %v", v.Subject, v.ID, v.Text, v.References))
+	if codec, ok := s.codecs.Get(key); ok {
+		return codec, nil
+	}
+	imports, err := s.registry.GetImportsOf(ctx, v)
+	if err != nil {
+		return nil, err
+	}
+	codec, err := serde.NewCodec(schema.Protobuf, v.Text, imports)
+	if err == nil {
+		s.codecs.Store(key, codec, 1)
+	}
+	return codec, err
 }
 
 func isMissing(err error) bool { return remote.IsNotFound(err) || remote.IsUnknownID(err) }
@@ -182,7 +248,7 @@ func newFormat(id schema.ID, kind schema.Type, text string, imports []schema.Imp
 	case schema.Protobuf:
 		var codec *serde.Codec
 		if codec, err = serde.NewCodec(kind, text, imports); err == nil {
-			return &protobufFormat{codec}
+			return newProtobufFormat(codec)
 		}
 	default:
 		err = fmt.Errorf("the type %.50q is unknown", kind)

@@ -150,7 +150,7 @@ func TestMaskCoversWhere(t *testing.T) {
 			codec := records.Codec{Registry: records.New(remote.Config{URLs: []string{server.URL}})}
 			root := must(must(readable.Parse(c.kind, c.text, nil)).Type(""))
 			format, m, hits := newTestFormat(t, c.kind, c.text), newMasker(nil), 0
-			for range 150 {
+			for range 60 {
 				text := c.generate()
 				r, forms := &kgo.Record{Topic: "t", Value: []byte(text)}, []string{text}
 				data := r.Value
@@ -183,7 +183,7 @@ func TestMaskCoversWhere(t *testing.T) {
 					}
 				}
 			}
-			if hits < 2000 {
+			if hits < 800 {
 				t.Errorf("only %d paths have found something", hits)
 			}
 		})

@@ -1,0 +1,99 @@
+package remote
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/url"
+	"slices"
+
+	"weir/schema"
+)
+
+// ListRelated returns all versions, also soft-deleted ones, of the subjects that have a schema. id, found
+// and subjects are from Resolve. Those subjects count even without the schema, if the user may read them.
+func (c *Client) ListRelated(ctx context.Context, id schema.ID, found Resolved, subjects ...string) (all []Version, err error) {
+	whole, _ := c.withoutContext()
+	owners, others, err := whole.listOwners(ctx, id, found, subjects)
+	if err != nil {
+		return nil, fmt.Errorf("cannot list the subjects of schema %s: %w", id, err)
+	}
+	for _, subject := range slices.Compact(slices.Sorted(slices.Values(slices.Concat(owners, others)))) {
+		versions, err := whole.listAllVersions(ctx, subject)
+		if isAbsent := IsUnknownSubject(err) || isForbidden(err); isAbsent && !slices.Contains(owners, subject) {
+			continue
+		} else if err != nil {
+			return nil, fmt.Errorf("cannot list the versions of subject %.200s: %w", subject, err)
+		}
+		all = append(all, versions...)
+	}
+	return all, nil
+}
+
+// GetImportsOf is GetImports for a version from ListRelated, which can be in any context.
+func (c *Client) GetImportsOf(ctx context.Context, v *Version) ([]schema.Import, error) {
+	whole, _ := c.withoutContext()
+	return whole.GetImports(ctx, inContextOf(v.Subject, v.References))
+}
+
+// listOwners returns the subjects that have a schema, and the wanted ones in the same contexts.
+func (c *Client) listOwners(ctx context.Context, id schema.ID, found Resolved, wanted []string) (owners, others []string, err error) {
+	var places []place
+	if id.Number == 0 {
+		if err := c.get(ctx, "/schemas/guids/"+id.String()+"/ids", &places); err != nil {
+			return nil, nil, err
+		}
+		for i := range places {
+			places[i].Context = qualify(places[i].Context)
+		}
+	} else {
+		for _, in := range found.in {
+			places = append(places, place{in, id.Number})
+		}
+	}
+	for _, p := range places {
+		path := SchemaPath(p.ID, "") + "/subjects?deleted=true"
+		if p.Context != "" {
+			path += "&subject=" + url.QueryEscape(p.Context)
+		}
+		var names []string
+		if err := c.get(ctx, path, &names); err != nil {
+			return nil, nil, err
+		}
+		owners = append(owners, names...)
+		for _, name := range wanted {
+			others = append(others, inContextOf(p.Context, []Reference{{Subject: name}})[0].Subject)
+		}
+	}
+	if len(owners) == 0 {
+		return nil, nil, errors.New("the schema registry lists none")
+	}
+	return owners, others, nil
+}
+
+// listAllVersions is ListVersions for a caller that must not miss any. GET /schemas only saves requests:
+// some registries lack it, and it omits versions without an error.
+func (c *Client) listAllVersions(ctx context.Context, subject string) ([]Version, error) {
+	var numbers []int32
+	path := subjectPath(subject) + "/versions"
+	if err := c.getOptional(ctx, path+"?deleted=true", &numbers); err != nil {
+		return nil, err
+	}
+	var all []Version
+	query := url.Values{"subjectPrefix": {subject}, "deleted": {"true"}}
+	if c.probe(ctx, "/schemas?"+query.Encode(), &all) != nil {
+		all = nil
+	}
+	all = slices.DeleteFunc(all, func(v Version) bool { return v.Subject != subject })
+	for _, n := range numbers {
+		if slices.ContainsFunc(all, func(v Version) bool { return v.Number == n }) {
+			continue
+		}
+		var v Version
+		if err := c.get(ctx, fmt.Sprintf("%s/%d?deleted=true", path, n), &v); err != nil {
+			return nil, err
+		}
+		all = append(all, v)
+	}
+	return all, nil
+}
