@@ -5,7 +5,7 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 )
 
-var wireTypes = map[protoreflect.Kind]protowire.Type{
+var wireTypes = [...]protowire.Type{
 	protoreflect.BoolKind:     protowire.VarintType,
 	protoreflect.EnumKind:     protowire.VarintType,
 	protoreflect.Int32Kind:    protowire.VarintType,

@@ -105,7 +105,12 @@ func (t *tracker) add(start int, p position) {
 // enterField returns the level of a field in a value of the level around. The field can have several
 // names. If a path ends here, it returns the action of the first such path.
 func (t *tracker) enterField(around level, names ...string) (level, *action) {
-	return t.enterNamed(around, plain, names...)
+	for _, name := range names {
+		if around.initials&initialOf(name) != 0 {
+			return t.enterNamed(around, plain, names...)
+		}
+	}
+	return level{start: len(t.positions), end: len(t.positions)}, nil
 }
 
 // role says whether paths can omit a field.

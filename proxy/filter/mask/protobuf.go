@@ -24,6 +24,10 @@ type reading struct {
 	message messageType                  // nil for a field with another kind of value
 	field   protoreflect.FieldDescriptor // nil for a whole record, and if the type lacks the field
 	scope
+
+	// maskMessage derives these from message, once for all its fields.
+	fields          protoreflect.FieldDescriptors
+	isEntry, isJSON bool
 }
 
 // maskMessage masks the fields of the message between two positions. It returns false for data that
@@ -33,9 +37,12 @@ func (m *editor) maskMessage(all []reading, at, end, depth int) bool {
 	for i := range all {
 		r := &all[i]
 		// The type of a message in an Any can be unknown to the registry.
-		if r.each == nil && !r.isEmpty() && r.message.FullName() == "google.protobuf.Any" {
+		name := r.message.FullName()
+		if r.each == nil && !r.isEmpty() && name == "google.protobuf.Any" {
 			return false
 		}
+		r.fields, r.isEntry = r.message.Fields(), r.message.IsMapEntry()
+		r.isJSON = name == "google.protobuf.Struct" || name == "google.protobuf.Value" || name == "google.protobuf.ListValue"
 		isEntered = isEntered || !r.isEmpty()
 	}
 	if !isEntered || depth > maxNesting {
@@ -55,9 +62,11 @@ func (m *editor) maskMessage(all []reading, at, end, depth int) bool {
 		f := field{wire: kind, start: at, value: value, end: value + size}
 		isSelected := false
 		for i := range all {
-			f.FieldDescriptor = all[i].message.Fields().ByNumber(number)
-			s := m.enterValue(&all[i], &f)
-			m.readings = append(m.readings, reading{field: f.FieldDescriptor, scope: s})
+			f.FieldDescriptor = all[i].fields.ByNumber(number)
+			m.readings = append(m.readings, reading{})
+			s := &m.readings[readings+i]
+			s.field = f.FieldDescriptor
+			m.enterValue(&s.scope, &all[i], &f)
 			m.isCounted = m.isCounted || s.each != nil
 			isSelected = isSelected || !s.isEmpty()
 		}
@@ -78,26 +87,26 @@ type field struct {
 	start, value, end            int // positions of the tag, the value and what follows
 }
 
-// enterValue returns the scope of a field's value. Its action applies to the whole value.
-func (m *editor) enterValue(around *reading, f *field) (s scope) {
+// enterValue sets s to the scope of a field's value. Its action applies to the whole value.
+func (m *editor) enterValue(s *scope, around *reading, f *field) {
 	if around.isEmpty() {
-		return s
+		return
 	}
-	isEntry := around.message.IsMapEntry()
-	switch isKey := isEntry && f.FieldDescriptor != nil && f.Number() == 1; {
+	switch isKey := around.isEntry && f.FieldDescriptor != nil && f.Number() == 1; {
 	case isKey && (around.each == nil || around.keepsKey):
 	case around.each != nil:
 		s.each = around.each
-	case isEntry:
+	case around.isJSON: // JSON does not show the fields of these types
+		s.level, s.each = m.enterUnnamed(around.level, around.message.Name() == "ListValue", true)
+	case around.isEntry:
 		s.level = around.level
 	default:
-		s.level, s.each = m.enterMessageField(around.message, f, around.level)
+		s.level, s.each = m.enterMessageField(f, around.level)
 	}
 	if s.each == nil && !s.isEmpty() && f.FieldDescriptor != nil && f.IsMap() {
 		s.level, s.each = m.enterKey(s.level, m.readMapKey(f))
 		s.keepsKey = true
 	}
-	return s
 }
 
 // maskField masks a field so that no reading reveals what a path selects.
@@ -105,11 +114,14 @@ func (m *editor) maskField(all []reading, f *field, depth int) bool {
 	// No producer of a type writes a value that does not fit it. Such readings count only if none fits.
 	fitting := all[:0]
 	var isSelected, isSelectedUnknown, mayHide bool
-	for _, r := range all {
+	for i := range all {
+		r := &all[i]
 		switch f.FieldDescriptor = r.field; {
 		case r.field != nil && f.hasItsType() && (len(all) == 1 || m.isWellFormed(f)):
 			r.message = r.field.Message()
-			fitting = append(fitting, r)
+			if fitting = fitting[:len(fitting)+1]; len(fitting) <= i {
+				fitting[len(fitting)-1] = *r
+			}
 		case r.each != nil:
 			isSelected, isSelectedUnknown = true, isSelectedUnknown || r.field == nil
 		case r.field != nil:
@@ -121,6 +133,9 @@ func (m *editor) maskField(all []reading, f *field, depth int) bool {
 			m.cut(f.start, f.end)
 		}
 		return isSelected || !mayHide
+	}
+	if len(all) == 1 && all[0].each == nil { // most fields that a path enters
+		return all[0].message == nil || m.maskNested(all, f, depth+1)
 	}
 	chosen, mustRemove := chooseAction(fitting)
 	switch {
@@ -171,15 +186,9 @@ func (m *editor) isWellFormed(f *field) bool {
 	return true
 }
 
-// enterMessageField is enterField for a field of a message of type t. Paths can have the name in
-// the schema or that in JSON.
-func (m *editor) enterMessageField(
-	t protoreflect.MessageDescriptor, f *field, around level,
-) (level, *action) {
-	switch t.FullName() {
-	case "google.protobuf.Struct", "google.protobuf.Value", "google.protobuf.ListValue":
-		return m.enterUnnamed(around, t.Name() == "ListValue", true) // JSON does not show the fields of these types
-	}
+// enterMessageField is enterField for a field of a message. Paths can have the name in the schema or that
+// in JSON.
+func (m *editor) enterMessageField(f *field, around level) (level, *action) {
 	if f.FieldDescriptor == nil {
 		return m.enterField(around, "(unknown fields)") // as in the readable form
 	}
