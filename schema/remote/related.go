@@ -20,7 +20,8 @@ func (c *Client) ListRelated(ctx context.Context, id schema.ID, found Resolved, 
 	}
 	for _, subject := range slices.Compact(slices.Sorted(slices.Values(slices.Concat(owners, others)))) {
 		versions, err := whole.listAllVersions(ctx, subject)
-		if isAbsent := IsUnknownSubject(err) || isForbidden(err); isAbsent && !slices.Contains(owners, subject) {
+		// A schema can outlive its subject, as after a test broker's reset.
+		if IsUnknownSubject(err) || isForbidden(err) && !slices.Contains(owners, subject) {
 			continue
 		} else if err != nil {
 			return nil, fmt.Errorf("cannot list the versions of subject %.200s: %w", subject, err)

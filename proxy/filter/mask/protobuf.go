@@ -49,6 +49,9 @@ func (m *editor) maskMessage(all []reading, at, end, depth int) bool {
 		return !isEntered
 	}
 	positions, readings := len(m.positions), len(m.readings)
+	m.readings = slices.Grow(m.readings, len(all))[:readings+len(all)]
+	inner := m.readings[readings:] // of the current field
+	var f field
 	for at < end {
 		number, kind, tagSize := protowire.ConsumeTag(m.in[at:end])
 		if tagSize < 0 {
@@ -59,24 +62,24 @@ func (m *editor) maskMessage(all []reading, at, end, depth int) bool {
 		if size < 0 {
 			return false
 		}
-		f := field{wire: kind, start: at, value: value, end: value + size}
+		f.wire, f.start, f.value, f.end = kind, at, value, value+size
 		isSelected := false
 		for i := range all {
 			f.FieldDescriptor = all[i].fields.ByNumber(number)
-			m.readings = append(m.readings, reading{})
-			s := &m.readings[readings+i]
-			s.field = f.FieldDescriptor
+			s := &inner[i]
+			s.field, s.scope = f.FieldDescriptor, scope{}
 			m.enterValue(&s.scope, &all[i], &f)
 			m.isCounted = m.isCounted || s.each != nil
 			isSelected = isSelected || !s.isEmpty()
 		}
 		m.isCounted = false
-		if isSelected && !m.maskField(m.readings[readings:], &f, depth) {
+		if isSelected && !m.maskField(inner, &f, depth) {
 			return false
 		}
-		m.positions, m.readings = m.positions[:positions], m.readings[:readings]
+		m.positions = m.positions[:positions]
 		at = f.end
 	}
+	m.readings = m.readings[:readings]
 	return true
 }
 
@@ -101,7 +104,7 @@ func (m *editor) enterValue(s *scope, around *reading, f *field) {
 	case around.isEntry:
 		s.level = around.level
 	default:
-		s.level, s.each = m.enterMessageField(f, around.level)
+		m.enterMessageField(s, f, &around.level)
 	}
 	if s.each == nil && !s.isEmpty() && f.FieldDescriptor != nil && f.IsMap() {
 		s.level, s.each = m.enterKey(s.level, m.readMapKey(f))
@@ -186,17 +189,20 @@ func (m *editor) isWellFormed(f *field) bool {
 	return true
 }
 
-// enterMessageField is enterField for a field of a message. Paths can have the name in the schema or that
-// in JSON.
-func (m *editor) enterMessageField(f *field, around level) (level, *action) {
+// enterMessageField is enterValue for an ordinary field. Paths can have the name in the schema or that in JSON.
+func (m *editor) enterMessageField(s *scope, f *field, around *level) {
 	if f.FieldDescriptor == nil {
-		return m.enterField(around, "(unknown fields)") // as in the readable form
+		s.level, s.each = m.enterField(*around, "(unknown fields)") // as in the readable form
+		return
 	}
-	l, a := m.enterField(around, string(f.Name()), f.JSONName())
-	if a == nil && f.IsList() && l.start < l.end {
-		return m.enterElement(l)
+	name, alias := f.TextName(), f.JSONName()
+	if around.initials&(initialOf(name)|initialOf(alias)) == 0 {
+		return
 	}
-	return l, a
+	s.level, s.each = m.enterNamed(*around, plain, name, alias)
+	if s.each == nil && s.start < s.end && f.IsList() {
+		s.level, s.each = m.enterElement(s.level)
+	}
 }
 
 // hasItsType reports whether the value is encoded as the schema says. Consumers ignore other

@@ -96,6 +96,9 @@ func TestVersionsComeFromTheRegistry(t *testing.T) {
 			http.NotFound(w, q)
 			return
 		}
+		if broken.Load() == "reset" { // the ids stay readable, without their subjects
+			q.URL.Path = strings.Replace(q.URL.Path, "/subjects/t-value", "/subjects/gone", 1)
+		}
 		handler.ServeHTTP(w, q)
 	}))
 	defer server.Close()
@@ -136,6 +139,8 @@ func TestVersionsComeFromTheRegistry(t *testing.T) {
 	must(0, json.NewDecoder(response.Body).Decode(&version))
 	check("a GUID", newFilter(), "other", must(schema.ParseGUID(version.GUID)), hidden, protocol.None)
 
+	broken.Store("reset")
+	check("after a reset", newFilter(), "t", id, ann, protocol.None)
 	broken.Store("/schemas")
 	check("without GET /schemas", newFilter(), "t", id, hidden, protocol.None)
 	for _, path := range []string{"/subjects", "/versions"} {

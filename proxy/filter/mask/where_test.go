@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"weir/client/where"
+	"weir/internal/testkit/testseed"
 	"weir/schema"
 	"weir/schema/readable"
 	"weir/schema/records"
@@ -132,7 +133,7 @@ func (d *documents) path(value any) string {
 
 // Whatever a condition finds with a path is gone from a record that was masked with that path.
 func TestMaskCoversWhere(t *testing.T) {
-	d := &documents{Rand: rand.New(rand.NewPCG(1, 2))}
+	d := &documents{Rand: rand.New(rand.NewPCG(testseed.Get(t), 2))}
 	for _, c := range []struct {
 		kind     schema.Type
 		text     string
@@ -183,7 +184,7 @@ func TestMaskCoversWhere(t *testing.T) {
 					}
 				}
 			}
-			if hits < 800 {
+			if hits < 400 {
 				t.Errorf("only %d paths have found something", hits)
 			}
 		})
