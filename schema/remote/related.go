@@ -12,7 +12,9 @@ import (
 
 // ListRelated returns all versions, also soft-deleted ones, of the subjects that have a schema. id, found
 // and subjects are from Resolve. Those subjects count even without the schema, if the user may read them.
-func (c *Client) ListRelated(ctx context.Context, id schema.ID, found Resolved, subjects ...string) (all []Version, err error) {
+func (c *Client) ListRelated(
+	ctx context.Context, id schema.ID, found Resolved, subjects ...string,
+) (all []Version, err error) {
 	whole, _ := c.withoutContext()
 	owners, others, err := whole.listOwners(ctx, id, found, subjects)
 	if err != nil {
@@ -38,7 +40,9 @@ func (c *Client) GetImportsOf(ctx context.Context, v *Version) ([]schema.Import,
 }
 
 // listOwners returns the subjects that have a schema, and the wanted ones in the same contexts.
-func (c *Client) listOwners(ctx context.Context, id schema.ID, found Resolved, wanted []string) (owners, others []string, err error) {
+func (c *Client) listOwners(
+	ctx context.Context, id schema.ID, found Resolved, wanted []string,
+) (owners, others []string, err error) {
 	var places []place
 	if id.Number == 0 {
 		if err := c.get(ctx, "/schemas/guids/"+id.String()+"/ids", &places); err != nil {

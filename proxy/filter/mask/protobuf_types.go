@@ -108,7 +108,8 @@ func (f *protobufFormat) findTypes(message string, positions []byte) ([]messageT
 			}
 		})
 		if names == nil {
-			return nil, fmt.Errorf("encoded with a schema that lacks the rule's message %s; specify it with its package", message)
+			return nil, fmt.Errorf("encoded with a schema that lacks the rule's message %s; specify it with its package",
+				message)
 		}
 	} else if positions != nil {
 		for _, v := range f.versions {
