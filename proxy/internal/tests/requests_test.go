@@ -8,7 +8,7 @@ import (
 type kind uint8
 
 const (
-	ignored kind = iota // shows no lasting state, or is not served
+	_ kind = iota // the zero value shows no lasting state, or is not served
 	// The responses to these three are the state of a scene.
 	showsTopic
 	showsGroup // or transaction
