@@ -86,6 +86,7 @@ func newPolicyFilter(d *decoder, f *File, entry filterEntry) filter.Filter {
 		if c.MaxPartitions > 0 && c.MinPartitions > c.MaxPartitions || c.MaxReplication > 0 && c.MinReplication > c.MaxReplication {
 			d.addCaution(entry.line, "filter policy: a minimum is above its maximum, so no topic can meet both: exchange them")
 		}
+		c.Log = f.log.With("filter", "policy")
 		return policy.New(c)
 	})(d, f, entry)
 }

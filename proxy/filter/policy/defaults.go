@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -60,7 +61,23 @@ func (v *topicValues) complete(result *kmsg.CreateTopicsResponseTopic) {
 
 func (f *Filter) checkAutoCreation(x *filter.Exchange, missing []string) (refused []string, err error) {
 	rejections, err := f.checkNewTopics(x, withDefaults(missing...))
+	for name, r := range rejections {
+		if r.code == protocol.PolicyViolation && r.message != nil && f.cfg.Log != nil && f.logged.IsNew(time.Now(), time.Minute, name) {
+			f.cfg.Log.Warn("a topic is not auto-created", "topic", name, "client", x.ClientID, "rule", *r.message)
+		}
+	}
 	return slices.Collect(maps.Keys(rejections)), err
+}
+
+// checkDefault rejects a request with a broker's retention that existing topics would inherit against the rule.
+func (f *Filter) checkDefault(retention *string) error {
+	if retention == nil {
+		return nil
+	}
+	if rule := f.ruleForRetention(topicValues{own: overrides{retentionConfig: retention}}); rule != "" {
+		return filter.Refuse(protocol.PolicyViolation, "Topics inherit "+defaultRetentionConfig+", and "+rule)
+	}
+	return nil
 }
 
 // checkOverrides checks the configs that an existing topic will have.

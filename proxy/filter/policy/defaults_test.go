@@ -1,12 +1,16 @@
 package policy
 
 import (
+	"context"
+	"errors"
 	"fmt"
+	"log/slog"
 	"slices"
 	"strings"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/kversion"
@@ -135,7 +139,7 @@ func TestUnreadableDefaults(t *testing.T) {
 	}
 	got := create(t, connect(t, through(t, b.Addr(), Config{MaxPartitions: 3, MaxRetentionMs: week})),
 		topic("a", -1, 1, "retention.ms", "1"), topic("b", 1, 1), topic("c", 1, -1, "retention.ms", "1"))
-	if !strings.HasSuffix(got["a"], "unreadable. Specify the number.") || !strings.HasSuffix(got["b"], "unreadable. Set retention.ms.") {
+	if !strings.HasSuffix(got["a"], "DescribeConfigs on the topic). Specify the number.") || !strings.HasSuffix(got["b"], "). Set retention.ms.") {
 		t.Errorf("got %q, want errors that ask for values", got)
 	}
 	wantTopics(t, b.Addr(), "c")
@@ -146,14 +150,19 @@ func TestAutoCreation(t *testing.T) {
 		b := brokertest.Start(t)
 		create(t, connect(t, b.Addr()), topic("old", 1, 1))
 		for name, rules := range map[string]Config{
-			"replicas": {MinReplication: 3}, "retention": {MaxRetentionMs: 1}, "name": {MaxPartitions: 1, Names: "o.*"},
+			"replicas": {MinReplication: 3}, "retention": {MaxRetentionMs: 1}, "name": {Names: "o.*"},
 			"ok": {MaxPartitions: 1, MaxRetentionMs: week, Names: "o.*"},
 		} {
 			q := &kmsg.MetadataRequest{AllowAutoTopicCreation: true, Topics: []kmsg.MetadataRequestTopic{{Topic: &name}, {Topic: new("old")}}}
+			var log strings.Builder
+			rules.Log = slog.New(slog.NewTextHandler(&log, nil))
 			c := connect(t, through(t, b.Addr(), rules), kgo.MaxVersions(versions))
 			resp, err := q.RequestWith(t.Context(), c.SeedBrokers()[0])
 			if err != nil {
 				t.Fatal(err)
+			}
+			if strings.Contains(log.String(), "topic="+name) == (name == "ok") {
+				t.Errorf("%s: logged %q", name, log.String())
 			}
 			for _, got := range resp.Topics {
 				if *got.Topic == "old" && got.ErrorCode != 0 || *got.Topic != "old" && *got.Topic != name {
@@ -204,6 +213,16 @@ func TestChangedConfigs(t *testing.T) {
 		}
 		if got := results[0].Err; step.allowed && got != nil || !step.allowed && !strings.HasPrefix(fmt.Sprint(got), "POLICY_VIOLATION") {
 			t.Fatalf("step %d, %s=%s: got %v, want it allowed: %t", i, step.name, step.value, got, step.allowed)
+		}
+	}
+	for _, alter := range []func(context.Context, []kadm.AlterConfig, ...int32) (kadm.AlterConfigsResponses, error){
+		strict.AlterBrokerConfigs, strict.AlterBrokerConfigsState,
+	} {
+		for value, want := range map[string]error{"1000": nil, "-1": kerr.PolicyViolation} {
+			results, err := alter(t.Context(), []kadm.AlterConfig{{Name: "log.retention.ms", Value: &value}, {Name: "min.insync.replicas", Value: new("1")}})
+			if err != nil || len(results) != 1 || !errors.Is(results[0].Err, want) {
+				t.Errorf("log.retention.ms=%s: got %v, %v, want %v", value, results, err, want)
+			}
 		}
 	}
 	wantTopics(t, b.Addr(), "a")

@@ -3,11 +3,13 @@ package policy
 import (
 	"errors"
 	"fmt"
+	"log/slog"
 	"regexp"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/text/repeats"
 	"weir/protocol"
 	"weir/proxy/filter"
 )
@@ -27,6 +29,8 @@ type Config struct {
 	Users       filter.Users `yaml:"users"`
 	ExceptUsers filter.Users `yaml:"except-users"`
 	Clients     []string     `yaml:"clients"`
+	// Log gets the reasons why topics are not auto-created, which clients cannot be told. It may be nil.
+	Log *slog.Logger `yaml:"-"`
 }
 
 // codecs are the names of the codecs, by their number in a batch.
@@ -39,6 +43,7 @@ type Filter struct {
 	codecs []int          // the numbers of Config.Compression
 
 	clients *filter.Clients
+	logged  repeats.Filter // by topic
 }
 
 // New returns a filter that enforces the rules of c.
@@ -87,10 +92,9 @@ func (f *Filter) Hooks() []filter.Hook {
 	if f.cfg.Acks != "" || len(f.codecs) > 0 {
 		hooks = append(hooks, filter.OnRequest(f.checkProduce))
 	}
-	if dependsOnDefaults := f.ruleForValues(topicValues{partitions: unknown, replicas: unknown}) != ""; dependsOnDefaults {
+	dependsOnDefaults := f.ruleForValues(topicValues{partitions: unknown, replicas: unknown}) != ""
+	if dependsOnDefaults || f.names != nil {
 		hooks = append(hooks, filter.WithCheckedCreation(f.checkAutoCreation)...)
-	} else if f.names != nil {
-		hooks = append(hooks, filter.WithoutCreation(func(topic string) bool { return f.ruleForName(topic) != "" })...)
 	}
 	return f.clients.Limit(hooks)
 }
@@ -189,12 +193,12 @@ func addCreatePartitionsErrors(x *filter.Exchange, r *kmsg.CreatePartitionsRespo
 
 func (f *Filter) checkAlterConfigs(x *filter.Exchange, r *kmsg.AlterConfigsRequest) (kmsg.Response, error) {
 	return takeOut(x, r, &r.Resources, func(t *kmsg.AlterConfigsRequestResource) (rejection, error) {
-		if t.ResourceType != kmsg.ConfigResourceTypeTopic {
-			return rejection{}, nil
-		}
 		own := overrides{} // the request replaces all of them
 		for _, c := range t.Configs {
 			own[c.Name] = c.Value
+		}
+		if t.ResourceType != kmsg.ConfigResourceTypeTopic {
+			return rejection{}, f.checkDefault(own[defaultRetentionConfig])
 		}
 		return f.checkOverrides(x, t.ResourceName, own)
 	})
@@ -216,10 +220,15 @@ func (f *Filter) checkIncrementalAlterConfigs(
 	x *filter.Exchange, r *kmsg.IncrementalAlterConfigsRequest,
 ) (kmsg.Response, error) {
 	return takeOut(x, r, &r.Resources, func(t *kmsg.IncrementalAlterConfigsRequestResource) (rejection, error) {
-		if t.ResourceType != kmsg.ConfigResourceTypeTopic {
-			return rejection{}, nil
+		if t.ResourceType == kmsg.ConfigResourceTypeTopic {
+			return f.checkChanges(x, t.ResourceName, t.Configs)
 		}
-		return f.checkChanges(x, t.ResourceName, t.Configs)
+		for _, c := range t.Configs {
+			if c.Name == defaultRetentionConfig && c.Op != kmsg.IncrementalAlterConfigOpDelete {
+				return rejection{}, f.checkDefault(c.Value)
+			}
+		}
+		return rejection{}, nil
 	})
 }
 

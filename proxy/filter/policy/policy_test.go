@@ -22,16 +22,6 @@ func begin(t *testing.T, c Config, key int16) *filter.Exchange {
 	return x
 }
 
-// The rule for names also applies to topics that a Metadata request would create.
-func TestAutomaticTopics(t *testing.T) {
-	for name, created := range map[string]bool{"orders.ok": true, "bad": false} {
-		r := &kmsg.MetadataRequest{Version: 12, AllowAutoTopicCreation: true, Topics: []kmsg.MetadataRequestTopic{{Topic: &name}}}
-		if _, err := begin(t, Config{Names: `orders\..+`}, 3).Request(r); err != nil || r.AllowAutoTopicCreation != created {
-			t.Errorf("%s: creation is allowed: %t, want %t (error: %v)", name, r.AllowAutoTopicCreation, created, err)
-		}
-	}
-}
-
 func TestAddedPartitions(t *testing.T) {
 	x := begin(t, Config{MaxPartitions: 10}, 37)
 	r := &kmsg.CreatePartitionsRequest{Topics: []kmsg.CreatePartitionsRequestTopic{{Topic: "a", Count: 11}, {Topic: "b", Count: 10}}}

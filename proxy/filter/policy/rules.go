@@ -11,8 +11,9 @@ import (
 
 // The configs on which the rule for retention depends.
 const (
-	retentionConfig = "retention.ms"
-	cleanupConfig   = "cleanup.policy"
+	retentionConfig        = "retention.ms"
+	cleanupConfig          = "cleanup.policy"
+	defaultRetentionConfig = "log.retention.ms" // of brokers
 )
 
 // unknown is the count with which a request asks for the cluster's default, and with which a
@@ -42,6 +43,8 @@ func requestedValues(t *kmsg.CreateTopicsRequestTopic) topicValues {
 	return v
 }
 
+const whyUnreadable = " (it takes Create and DescribeConfigs on the topic)"
+
 // The functions below return the rule that something breaks, or "".
 
 func (f *Filter) ruleForName(name string) string {
@@ -64,7 +67,7 @@ func ruleForCount(what string, n, least, most int64) string {
 	switch {
 	case least <= 1 && most == 0: // every topic complies
 	case n == unknown:
-		return fmt.Sprintf("The number of %s is limited, and the cluster's default is unreadable. Specify the number.", what)
+		return fmt.Sprintf("The number of %s is limited, and the cluster's default is unreadable%s. Specify the number.", what, whyUnreadable)
 	case n < least:
 		return fmt.Sprintf("A topic must have at least %d %s, not %d.", least, what, n)
 	case most > 0 && n > most:
@@ -86,7 +89,7 @@ func (f *Filter) ruleForRetention(v topicValues) string {
 		}
 	case cleanup != nil && !strings.Contains(*cleanup, "delete"):
 	case inherited == nil:
-		return fmt.Sprintf("retention.ms must be at most %d, and the cluster's default is unreadable. Set retention.ms.", most)
+		return fmt.Sprintf("retention.ms must be at most %d, and the cluster's default is unreadable%s. Set retention.ms.", most, whyUnreadable)
 	case !isWithin(*inherited, most):
 		return fmt.Sprintf("retention.ms must be at most %d, but the cluster's default is %s. Set retention.ms.", most, *inherited)
 	}

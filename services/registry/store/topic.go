@@ -80,9 +80,12 @@ func findLostIDs(ctx context.Context, client *kgo.Client) (last protocol.LastRec
 
 func createTopic(ctx context.Context, admin *kadm.Client, name string, replicas int16) error {
 	compact := "compact"
-	_, err := admin.CreateTopic(ctx, 1, replicas, map[string]*string{cleanupPolicy: &compact}, name)
+	created, err := admin.CreateTopic(ctx, 1, replicas, map[string]*string{cleanupPolicy: &compact}, name)
 	if errors.Is(err, kerr.TopicAlreadyExists) {
 		return nil // another registry was faster
+	}
+	if err != nil && created.ErrMessage != "" {
+		err = fmt.Errorf("%w (%s)", err, created.ErrMessage)
 	}
 	if err != nil {
 		return fmt.Errorf("create topic %s: %w", name, err)
