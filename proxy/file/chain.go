@@ -125,8 +125,8 @@ func (d *decoder) checkTopics(l *chainLink, rule *yaml.Node) {
 		}
 		check("topics", n, protects)
 		listed.patterns = append(listed.patterns, n.Value)
-		if masksValues && glob.Covers(l.encrypted, glob.Behind(l.prefix, true, n.Value)) {
-			d.addWarning(n.Line, "topics: no path can match in %q, because its values are encrypted here: "+
+		if masksValues && glob.MayOverlap(l.encrypted, glob.Behind(l.prefix, true, n.Value)) {
+			d.addProblem(n.Line, "topics: %q has values that are encrypted here, so consumers would get none of them: "+
 				"move mask before encrypt", n.Value)
 		}
 	}

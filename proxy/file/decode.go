@@ -95,6 +95,8 @@ func (d *decoder) decode(n *yaml.Node, to reflect.Value) {
 			d.decode(e, v)
 			to.Set(reflect.Append(to, v))
 		}
+	case n.Tag == "!!null" && n.Value == "null":
+		d.addProblem(n.Line, "want a single value here: for the word null, write 'null' in quotes")
 	case n.Kind != yaml.ScalarNode || n.Tag == "!!null":
 		d.addProblem(n.Line, "want a single value here")
 	default:

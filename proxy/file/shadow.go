@@ -84,7 +84,7 @@ func (d *decoder) checkPlaintext(l *chainLink, later []chainLink) {
 			for _, n := range topics.Content {
 				for _, encrypted := range glob.Behind(e.prefix, true, n.Value) {
 					isCiphertext := glob.Covers(earlier, []string{copied}) || glob.Covers(earlier, []string{encrypted})
-					if glob.MayOverlap(copied, encrypted) && !isCiphertext {
+					if glob.MayOverlap([]string{copied}, []string{encrypted}) && !isCiphertext {
 						d.addProblem(l.line, "filter shadow: the second cluster would get the plaintext of %q, which the filter in line %d "+
 							"encrypts: move shadow after encrypt, or set plaintext: true if that is intended", n.Value, e.line)
 						return

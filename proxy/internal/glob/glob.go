@@ -38,9 +38,15 @@ func covers(outer, inner string) bool {
 	return outer == "*" || outer == inner || err == nil && matches && isComparable
 }
 
-// MayOverlap reports whether a name may match both patterns. For two patterns with wildcards, it compares only
-// the text before the first wildcard and after the last one.
-func MayOverlap(a, b string) bool {
+// MayOverlap reports whether a name may match a pattern of each list. Of two patterns with wildcards, it compares
+// only the text before the first wildcard and after the last one.
+func MayOverlap(some, others []string) bool {
+	return slices.ContainsFunc(some, func(a string) bool {
+		return slices.ContainsFunc(others, func(b string) bool { return mayOverlap(a, b) })
+	})
+}
+
+func mayOverlap(a, b string) bool {
 	const special = `*?[]\`
 	switch {
 	case !strings.ContainsAny(a, special):
