@@ -91,7 +91,7 @@ type registration struct {
 func (s *server) register(q *request) (any, error) {
 	wanted, tags, err := s.readTagged(q)
 	if err == nil {
-		err = checkSubject(wanted.Subject)
+		err = cmp.Or(checkSubject(wanted.Subject), s.checkSensitive(wanted.Metadata)) // the leader may lack the secret
 	}
 	if err != nil {
 		return nil, err
@@ -114,8 +114,9 @@ func (s *server) checkSensitive(all ...*state.Metadata) error {
 		for _, name := range m.Sensitive {
 			if slices.ContainsFunc(all, func(other *state.Metadata) bool { return other.Properties[name] != "" }) {
 				return &state.Error{Code: 42201, Message: fmt.Sprintf("Cannot store the sensitive metadata property %q: "+
-					"metadata.encoder.secret asks for encryption, but Weir would store plain text. Send metadata without "+
-					"the property, or remove metadata.encoder.secret", name)}
+					"metadata.encoder.secret asks for encryption, but Weir would store plain text. Remove the property from the "+
+					"request, or from the defaultMetadata and overrideMetadata that apply; send metadata to replace the previous "+
+					"version's; or remove metadata.encoder.secret", name)}
 			}
 		}
 	}

@@ -51,7 +51,7 @@ func (s *server) changeConfig(q *request) (any, error) {
 			return nil, err
 		}
 	}
-	if err := checkSubject(q.subject()); err != nil {
+	if err := cmp.Or(checkSubject(q.subject()), s.checkSensitive(b.DefaultMetadata, b.OverrideMetadata)); err != nil {
 		return nil, err
 	}
 	removed, given, err := q.listMembers()
@@ -75,7 +75,7 @@ func (s *server) changeConfig(q *request) (any, error) {
 	var c *state.Config
 	err = s.change(q, "UpdateConfig", func(all *state.State) (records []state.Record, err error) {
 		c, records, err = all.ChangeConfig(q.subject(), change, removed...)
-		if err == nil && (change.DefaultMetadata != nil || change.OverrideMetadata != nil) {
+		if err == nil {
 			err = s.checkSensitive(c.DefaultMetadata, c.OverrideMetadata)
 		}
 		return records, err
