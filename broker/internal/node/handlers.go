@@ -149,7 +149,7 @@ func (sv *serving) newAPI() *api.Server {
 		Survey:         sv.cluster.quorum.Survey,
 		CheckListeners: sv.logins.Check,
 		NodeUsers:      sv.logins.NodeUsers(),
-		LoginUsers:     sv.logins.ConfiguredUsers,
+		LoginUsers:     sv.cluster.quorum.ConfiguredUsers,
 		Faults:         sv.cfg.Faults,
 		LeaderID: func() int32 {
 			if id, _, ok := sv.cluster.raft.Leader(); ok {

@@ -227,6 +227,7 @@ func (cl *cluster) connectMetadata() {
 		Calls:       cl.calls,
 		Nodes:       cl.watcher,
 		Report:      cl.hooks.report,
+		Users:       cl.logins.ConfiguredUsers,
 		Log:         cl.log,
 		Now:         cl.cfg.Now,
 		Closed: func() bool { // a reset restores a single broker, unless CompleteStart follows

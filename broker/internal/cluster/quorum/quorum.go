@@ -55,7 +55,8 @@ type Config struct {
 	// Outdated is called when the metadata of this node becomes too old for clients, and when it is
 	// current again. See WatchMetadata.
 	Outdated func(outdated bool)
-	Report   func() status.NodeReport // what this node knows about itself; must not wait for a disk
+	Report   func() status.NodeReport         // what this node knows about itself; must not wait for a disk
+	Users    func() []protocol.ConfiguredUser // those in this node's login modules; may be nil
 	Log      *slog.Logger
 	Now      func() time.Time
 

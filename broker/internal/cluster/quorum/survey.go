@@ -4,6 +4,8 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"maps"
+	"slices"
 	"sync"
 	"time"
 
@@ -41,7 +43,8 @@ type nodeDetails struct {
 	Active    bool // the node is the active controller
 	Term      int32
 	Committed int64
-	Published int64 // the offset of the image from which the node serves clients
+	Published int64                     // the offset of the image from which the node serves clients
+	Users     []protocol.ConfiguredUser `json:",omitempty"`
 }
 
 // nodeLeader is the active controller, or -1, with its term and its last committed entry.
@@ -77,7 +80,21 @@ func (q *Quorum) detailedStatus() nodeStatus {
 	_, term, _ := node.Leader()
 	st.Details = &nodeDetails{Report: q.cfg.Report(), Active: node.Serving(), Term: term,
 		Committed: node.CommitIndex(), Published: node.Image().Offset}
+	if q.cfg.Users != nil {
+		st.Details.Users = q.cfg.Users()
+	}
 	return st
+}
+
+// ConfiguredUsers returns the users in the login modules of all nodes that respond.
+func (q *Quorum) ConfiguredUsers(ctx context.Context) (users []protocol.ConfiguredUser) {
+	known := q.readDetails(ctx, q.cfg.Node.Servers())
+	for _, id := range slices.Sorted(maps.Keys(known)) {
+		if d := known[id].Details; d != nil {
+			users = append(users, d.Users...)
+		}
+	}
+	return users
 }
 
 // readDetails is like readStatuses, with the details.

@@ -1,6 +1,8 @@
 package api
 
 import (
+	"context"
+
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/controller"
@@ -12,7 +14,7 @@ import (
 //
 // Needs: DESCRIBE on Cluster.
 // Differs from Kafka: users come in the order of the request, or sorted. Tagged fields name the
-// users in the broker's login modules, and those as which nodes authenticate to each other.
+// users in the nodes' login modules, and those as which nodes authenticate to each other.
 
 // scramCost estimates the memory for a user in the response, without the name.
 const scramCost = 250
@@ -29,7 +31,6 @@ func describeUserScramCredentials(
 	}
 	resp.ErrorMessage = new(string) // "", as in Kafka
 	protocol.SetNodeUsers(resp, s.NodeUsers)
-	protocol.SetConfiguredUsers(resp, s.configuredUsers())
 	img := s.Image()
 	times := map[string]int{}
 	cost := 0
@@ -57,14 +58,20 @@ func describeUserScramCredentials(
 	for _, user := range users {
 		resp.Results = append(resp.Results, describeSCRAMUser(img, user, times[user] > 1))
 	}
-	return resp, nil
+	if len(q.Users) > 0 {
+		return resp, nil
+	}
+	return respondLater(s.Log, func() Response {
+		protocol.SetConfiguredUsers(resp, s.configuredUsers())
+		return resp
+	}), nil
 }
 
 func (s *Server) configuredUsers() []protocol.ConfiguredUser {
 	if s.LoginUsers == nil {
 		return nil
 	}
-	return s.LoginUsers()
+	return s.LoginUsers(context.Background()) // it limits the wait itself
 }
 
 // noSCRAMUsers refuses a client without permission. As in Kafka, the response has an entry without

@@ -12,7 +12,7 @@ import (
 // AlterUserScramCredentials (51), v0. Answered by the controller; every broker forwards (KIP-554).
 //
 // Needs: ALTER on Cluster.
-// Differs from Kafka: users come in the order of the request. A user in the broker's login module
+// Differs from Kafka: users come in the order of the request. A user in a running node's login module
 // cannot be deleted (UNACCEPTABLE_CREDENTIAL), because the password there would become valid again.
 
 func alterUserScramCredentials(
@@ -51,8 +51,11 @@ func alterUserScramCredentials(
 	if err != nil {
 		return nil, err
 	}
-	kept := keepConfiguredUsers(q, s.configuredUsers())
 	return respondLater(s.Log, func() Response {
+		var kept []kmsg.AlterUserSCRAMCredentialsResponseResult
+		if len(q.Deletions) > 0 {
+			kept = keepConfiguredUsers(q, s.configuredUsers())
+		}
 		got, err := submit[*kmsg.AlterUserSCRAMCredentialsResponse](s.Controller, s.forwardTimeout(), q)
 		if err != nil {
 			return refuse(s.submitErrorCode(err))

@@ -13,7 +13,7 @@ import (
 // Only the deletion of a configured user is rejected. Its password can change, and other users are deleted.
 func TestDeleteConfiguredUser(t *testing.T) {
 	w := newWorld(t)
-	w.s.LoginUsers = func() []protocol.ConfiguredUser {
+	w.s.LoginUsers = func(context.Context) []protocol.ConfiguredUser {
 		return []protocol.ConfiguredUser{{Name: "admin", Config: "a.config"}, {Name: "admin", Config: "b.config"}, {Name: "node"}}
 	}
 	w.answer = func(_ context.Context, req kmsg.Request) (kmsg.Response, error) { return req.ResponseKind(), nil }

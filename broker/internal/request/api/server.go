@@ -116,8 +116,8 @@ type Server struct {
 	CheckListeners func(settings *config.Layers) error
 	NodeUsers      []string // the SCRAM users as which nodes log in to each other
 	Loggers        Loggers  // the loggers whose levels clients can change; nil means none
-	// LoginUsers returns the users in this node's SCRAM login modules. It may be nil.
-	LoginUsers func() []protocol.ConfiguredUser
+	// LoginUsers returns the users in the SCRAM login modules of all running nodes, which it asks. It may be nil.
+	LoginUsers func(context.Context) []protocol.ConfiguredUser
 
 	// CatchUp waits briefly until the image is recent enough to answer a request, and reports
 	// whether it is. It does not wait if no other node can know more. Nil means never.

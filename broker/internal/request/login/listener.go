@@ -14,6 +14,7 @@ import (
 
 	"weir/config"
 	"weir/security"
+	"weir/security/jaas"
 	"weir/security/sasl"
 )
 
@@ -135,6 +136,11 @@ func (l *Listener) sslSettings(layers *config.Layers) security.Setting {
 
 // check returns an error if altered TLS settings are invalid.
 func (l *Listener) check(layers *config.Layers) error {
+	if m := l.sasl.Load(); m != nil && slices.Contains(m.names, sasl.OAuthBearer) {
+		if err := (&reader{l, layers.ForListener(l.endpoint.Name)}).checkValidator(jaas.Module{}); err != nil {
+			return err
+		}
+	}
 	if l.ssl == nil {
 		return nil
 	}

@@ -118,7 +118,7 @@ func (x *Logins) Close() {
 }
 
 // Check returns an error if a listener cannot use altered TLS settings of this node, for example a
-// key store that does not exist. As in Kafka, altered SASL settings are not checked.
+// key store that does not exist. As in Kafka, altered SASL settings are not checked, except by checkValidator.
 func (x *Logins) Check(layers *config.Layers) error {
 	for name, l := range x.listeners {
 		if err := l.check(layers); err != nil {

@@ -181,6 +181,12 @@ func TestKeysNeedValidator(t *testing.T) {
 		x, _, err := open(t, "", "listeners=SASL_PLAINTEXT://127.0.0.1:0 security.inter.broker.protocol=SASL_PLAINTEXT "+
 			"sasl.enabled.mechanisms=OAUTHBEARER sasl.mechanism.inter.broker.protocol=OAUTHBEARER "+more,
 			own+"sasl.jaas.config="+java+`LoginModule required unsecuredLoginStringClaim_sub="broker";`)
+		if more == "" {
+			altered := &config.Layers{Static: x.cfg.Settings, Broker: map[string]string{own + "sasl.oauthbearer.jwks.endpoint.url": "file:///k"}}
+			if x.Check(altered) == nil {
+				t.Error("the URL can be added without a validator")
+			}
+		}
 		if err == nil {
 			x.Close()
 		}

@@ -252,19 +252,29 @@ func (r *reader) modulePlace(mechanism string) string {
 	return r.l.logins.cfg.File
 }
 
+// checkValidator rejects OAUTHBEARER with keys that nothing uses. The module's option is Strimzi's.
+func (r *reader) checkValidator(module jaas.Module) error {
+	url, _ := ofOAuth(r.get)("sasl.oauthbearer.jwks.endpoint.url")
+	hasKeys := url != "" || module.Options["oauth.jwks.endpoint.uri"] != ""
+	if !hasKeys || r.mechanismSetting(sasl.OAuthBearer, "sasl.server.callback.handler.class") != "" {
+		return nil
+	}
+	return fmt.Errorf("OAUTHBEARER has a JWKS URL but no validator, so it would accept unsigned tokens for any user: "+
+		"set listener.name.%s.oauthbearer.sasl.server.callback.handler.class="+
+		"org.apache.kafka.common.security.oauthbearer.OAuthBearerValidatorCallbackHandler", strings.ToLower(r.l.endpoint.Name))
+}
+
 // openOAuth opens OAUTHBEARER. Unless the settings name Kafka's validator, tokens are not checked,
-// and a client can log in as any user. Nobody who has configured keys wants that by default.
+// and a client can log in as any user.
 func (r *reader) openOAuth(
 	ctx context.Context, module jaas.Module, handler string, old *mechanisms,
 ) (mechanism, error) {
 	none := mechanism{}
-	keysURL, _ := ofOAuth(r.get)("sasl.oauthbearer.jwks.endpoint.url")
+	if err := r.checkValidator(module); err != nil {
+		return none, err
+	}
 	switch class := handler[strings.LastIndexByte(handler, '.')+1:]; {
 	case class == "OAuthBearerValidatorCallbackHandler":
-	case handler == "" && (keysURL != "" || module.Options["oauth.jwks.endpoint.uri"] != ""): // the option is Strimzi's
-		return none, fmt.Errorf("OAUTHBEARER has a JWKS URL but no validator, so it would accept unsigned tokens for any user: "+
-			"set listener.name.%s.oauthbearer.sasl.server.callback.handler.class="+
-			"org.apache.kafka.common.security.oauthbearer.OAuthBearerValidatorCallbackHandler", strings.ToLower(r.l.endpoint.Name))
 	case handler == "", class == "OAuthBearerUnsecuredValidatorCallbackHandler":
 		u, err := oauth.NewUnsecured(module.Options, r.nowMs)
 		if err != nil {

@@ -46,7 +46,7 @@ func (x *Logins) store(mechanism string, module jaas.Module) (*store, error) {
 }
 
 // ConfiguredUsers returns the users in this node's SCRAM login modules: those of its listeners, and those with
-// which it authenticates to other nodes, whose listeners usually have the same module.
+// which it authenticates to other nodes, which may be stopped, or of a release that does not tell its own.
 func (x *Logins) ConfiguredUsers() (users []protocol.ConfiguredUser) {
 	for _, name := range slices.Sorted(maps.Keys(x.listeners)) {
 		if offered := x.listeners[name].sasl.Load(); offered != nil {
