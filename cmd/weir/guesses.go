@@ -119,6 +119,7 @@ var guesses = []guess{
 	{"*", "-o,-J,--output,--format", hint, "for JSON, use --json"},
 	{"*", "-X,-F", hint, "put client configs in a properties file, and pass it with --command-config"},
 	{"*", "Invalid url in bootstrap.servers", after, "An address needs a host and a port, as in --bootstrap-server localhost:9092."},
+	{"*", "broker is too old", after, "A filter of a proxy, such as read-only, can also hide this request."},
 }
 
 var (

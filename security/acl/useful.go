@@ -33,7 +33,7 @@ func (r Resource) Operations() []Operation {
 func (b *Binding) CheckUseful() error {
 	for _, err := range []error{b.checkPrincipal(), b.checkName(), b.checkHost()} {
 		if err != nil {
-			return fmt.Errorf("the ACL can never match: %w", err)
+			return fmt.Errorf("the ACL can never match: %w. If it is meant literally, add it with kafka-acls", err)
 		}
 	}
 	if problem := b.Check(); problem != "" {
@@ -50,12 +50,13 @@ func (b *Binding) checkPrincipal() error {
 	kind, name, _ := strings.Cut(b.Principal, ":")
 	switch trimmed := strings.TrimSpace(name); {
 	case !strings.EqualFold(strings.TrimSpace(kind), "User"):
-		return fmt.Errorf("principal %q does not have the type User; write %q, or use kafka-acls for the types of a "+
-			"custom principal builder", b.Principal, "User:"+b.Principal)
+		return fmt.Errorf("principal %q does not have the type User; write one ACL for each user, as User:NAME", b.Principal)
 	case trimmed == "":
 		return fmt.Errorf("principal %q has no name; write one such as User:alice, or User:* for all", b.Principal)
 	case kind != "User" || name != trimmed:
 		return fmt.Errorf("principal %q is compared exactly; write %q", b.Principal, "User:"+trimmed)
+	case strings.ContainsAny(name, ",;") && !strings.Contains(name, "="): // a certificate's subject has commas
+		return fmt.Errorf("principal %q is no list; write one ACL for each user", b.Principal)
 	case name != Wildcard && strings.HasSuffix(name, Wildcard):
 		return fmt.Errorf("* in principal %q is no wildcard; write one ACL for each user, or User:* for all", b.Principal)
 	}
@@ -74,6 +75,8 @@ func (b *Binding) checkName() error {
 		return fmt.Errorf("* in %q is no wildcard; write a whole name, or a prefix with the pattern type prefixed", b.Name)
 	case b.Name != strings.TrimSpace(b.Name):
 		return fmt.Errorf("%q is compared exactly; write it without the spaces around it", b.Name)
+	case strings.Contains(b.Name, ","):
+		return fmt.Errorf("%q is no list; write one ACL for each name or prefix", b.Name)
 	case b.Resource == Topic && foreign >= 0:
 		return fmt.Errorf("%q is not a topic's name, because of %q; write one ACL for each name or prefix",
 			b.Name, []rune(b.Name[foreign:])[0])
@@ -88,8 +91,8 @@ func isForeignToTopics(r rune) bool {
 }
 
 func (b *Binding) checkHost() error {
-	if _, err := netip.ParseAddr(b.Host); err == nil || b.Host == Wildcard || strings.Contains(b.Host, "/") {
+	if host, err := netip.ParseAddr(b.Host); err == nil && !host.IsUnspecified() || b.Host == Wildcard || strings.Contains(b.Host, "/") {
 		return nil // Check parses ranges
 	}
-	return fmt.Errorf("host %q is not an IP address; write one such as 127.0.0.1, a range such as 10.0.0.0/8, or * for all", b.Host)
+	return fmt.Errorf("host %q is not a client's IP address; write one such as 127.0.0.1, a range such as 10.0.0.0/8, or * for all", b.Host)
 }

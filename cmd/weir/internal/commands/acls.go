@@ -56,10 +56,10 @@ func principal(user string) string {
 // the ACLs that decide about a topic, for example.
 func (s *Session) ShowACLs(ctx context.Context, args []string, about Resources) error {
 	about.Topics = trimEach(about.Topics)
-	resources, err := about.list(kmsg.ACLResourcePatternTypeMatch)
-	if err != nil {
+	if err := about.checkWildcards(); err != nil {
 		return err
 	}
+	resources := about.list(kmsg.ACLResourcePatternTypeMatch)
 	if len(resources) == 0 {
 		resources = []client.ACLResource{{Type: anyType, Pattern: anyPattern}}
 	}

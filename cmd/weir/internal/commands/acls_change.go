@@ -23,7 +23,7 @@ type Resources struct {
 }
 
 // list returns the resources with a pattern for names that are no prefix.
-func (r Resources) list(pattern kmsg.ACLResourcePatternType) ([]client.ACLResource, error) {
+func (r Resources) list(pattern kmsg.ACLResourcePatternType) []client.ACLResource {
 	if r.Prefixed {
 		pattern = kmsg.ACLResourcePatternTypePrefixed
 	}
@@ -36,10 +36,6 @@ func (r Resources) list(pattern kmsg.ACLResourcePatternType) ([]client.ACLResour
 		{kmsg.ACLResourceTypeTransactionalId, r.TransactionalIDs},
 	} {
 		for _, name := range some.names {
-			if start, ok := strings.CutSuffix(name, "*"); ok && start != "" {
-				return nil, fmt.Errorf("%q: to match all names that start with %s, specify %s and "+
-					"add --prefixed, which applies to every name in the command", name, start, start)
-			}
 			all = append(all, client.ACLResource{Type: some.kind, Name: &name, Pattern: pattern})
 		}
 	}
@@ -48,7 +44,18 @@ func (r Resources) list(pattern kmsg.ACLResourcePatternType) ([]client.ACLResour
 		all = append(all, client.ACLResource{Type: kmsg.ACLResourceTypeCluster, Name: &name,
 			Pattern: kmsg.ACLResourcePatternTypeLiteral})
 	}
-	return all, nil
+	return all
+}
+
+// checkWildcards rejects a name that ends in *. A deletion accepts it, because such an ACL may exist.
+func (r Resources) checkWildcards() error {
+	for _, name := range slices.Concat(r.Topics, r.Groups, r.TransactionalIDs) {
+		if start, ok := strings.CutSuffix(name, "*"); ok && start != "" {
+			return fmt.Errorf("%q: to match all names that start with %s, specify %s and "+
+				"add --prefixed, which applies to every name in the command", name, start, start)
+		}
+	}
+	return nil
 }
 
 // trimEach removes the spaces of a list such as "a, b". No topic's name has one.
@@ -112,10 +119,10 @@ func (s *Session) AddACLs(ctx context.Context, p Permission) error {
 	if p.Topics = trimEach(p.Topics); slices.Contains(p.Topics, "") {
 		return errors.New("--topic has an empty name, so nothing was changed")
 	}
-	resources, err := p.list(kmsg.ACLResourcePatternTypeLiteral)
-	if err != nil {
+	if err := p.checkWildcards(); err != nil {
 		return err
 	}
+	resources := p.list(kmsg.ACLResourcePatternTypeLiteral)
 	if len(resources) == 0 {
 		return errors.New("specify a resource: add --topic, --group, --transactional-id or --cluster")
 	}
@@ -187,10 +194,7 @@ func (s *Session) DeleteACLs(ctx context.Context, p Permission) error {
 	if len(p.Topics) > 1 { // a single name is exact, so that an ACL for " b" can be deleted
 		p.Topics = distinct(append(slices.DeleteFunc(trimEach(p.Topics), func(name string) bool { return name == "" }), p.Topics...))
 	}
-	resources, err := p.list(kmsg.ACLResourcePatternTypeLiteral)
-	if err != nil {
-		return err
-	}
+	resources := p.list(kmsg.ACLResourcePatternTypeLiteral)
 	if len(resources) == 0 {
 		resources = []client.ACLResource{{Type: anyType, Pattern: anyPattern}}
 	}

@@ -45,6 +45,14 @@ func (s *Session) denied(err error, permission string) error {
 	return plain(err)
 }
 
+// deniedChange is denied for a change of a group. A proxy has only the same error code for that.
+func (s *Session) deniedChange(err error, permission string) error {
+	if client.IsDenied(err) {
+		return fmt.Errorf("%w, or a read-only proxy does not have the group in writable-groups", s.lacks(permission))
+	}
+	return plain(err)
+}
+
 // checkTopic returns the error that an operation on a topic would get, for a dry run.
 func (s *Session) checkTopic(ctx context.Context, topic string, operation kmsg.ACLOperation) error {
 	allowed, err := s.TopicOperations(ctx, topic)

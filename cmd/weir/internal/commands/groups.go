@@ -224,7 +224,7 @@ func (s *Session) deleteGroups(ctx context.Context, names []string) error {
 	for _, name := range slices.Sorted(slices.Values(names)) {
 		if err := s.deleteGroup(ctx, name); err != nil {
 			failed = append(failed, fmt.Errorf("cannot delete group %s: %w", name,
-				s.denied(err, "Delete on group "+name)))
+				s.deniedChange(err, "Delete on group "+name)))
 			continue
 		}
 		failed = append(failed,
@@ -256,7 +256,7 @@ func (s *Session) DeleteGroupOffsets(ctx context.Context, names []string, topic 
 			n, err := s.deleteGroupOffsets(ctx, name, topic)
 			if err != nil {
 				failed = append(failed, fmt.Errorf("cannot delete the offsets of group %s for topic %s: %w", name, topic,
-					s.denied(err, "Delete on group "+name)))
+					s.deniedChange(err, "Delete on group "+name)))
 				continue
 			}
 			failed = append(failed, s.done(s.markDryRun(map[string]any{"group": name, "topic": topic, "partitions": n}),

@@ -179,7 +179,7 @@ func (s *Session) checkReset(ctx context.Context, group client.Group, r Reset) (
 }
 
 func (s *Session) deniedReset(err error, r Reset) error {
-	return s.denied(err, "Read on group "+r.Group+" and on "+describeTopics(r.Topics))
+	return s.deniedChange(err, "Read on group "+r.Group+" and on "+describeTopics(r.Topics))
 }
 
 func offsetOrNone(offset *int64) string {

@@ -81,7 +81,7 @@ func (s *Session) letBrokerCreate(ctx context.Context, topic string) (int, error
 				s.denied(err, "Create on topic "+topic+" or on the cluster"))
 		}
 		if time.Now().After(until) {
-			return 0, fmt.Errorf("topic %s does not exist at %s, and automatic topic creation is disabled: %s creates it",
+			return 0, fmt.Errorf("topic %s does not exist at %s, and was not created automatically: %s creates it",
 				topic, s.Server, s.commandLine("topics", "create", topic))
 		}
 		select {

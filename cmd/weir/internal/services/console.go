@@ -27,7 +27,7 @@ func ConfigureConsole(file, listen string, sharesCredentials bool, all []console
 	for i, c := range all {
 		lends := !c.NeedsLogin() && (hasIdentity(c.Client) || hasRegistryIdentity(c.Client))
 		if lends && !sharesCredentials {
-			source := "--command-config"
+			source := "--command-config or the registry's URL"
 			if c.Cluster != "" {
 				source = "the command-config of cluster " + c.Cluster
 			}
