@@ -6,29 +6,48 @@ import (
 	"fmt"
 	"net/url"
 	"slices"
+	"strings"
 
 	"weir/schema"
 )
 
-// ListRelated returns all versions, also soft-deleted ones, of the subjects that have a schema. id, found
-// and subjects are from Resolve. Those subjects count even without the schema, if the user may read them.
+// Related is a subject with all its versions, also soft-deleted ones.
+type Related struct {
+	Versions     []Version
+	IsReferenced bool // it is related only through references
+}
+
+// ListRelated returns the subjects that have a schema, and those that any of their versions references, also
+// indirectly. id, found and subjects are from Resolve. Those subjects count even without the schema, if the
+// user may read them.
 func (c *Client) ListRelated(
 	ctx context.Context, id schema.ID, found Resolved, subjects ...string,
-) (all []Version, err error) {
+) (all []Related, err error) {
 	whole, _ := c.withoutContext()
 	owners, others, err := whole.listOwners(ctx, id, found, subjects)
 	if err != nil {
 		return nil, fmt.Errorf("cannot list the subjects of schema %s: %w", id, err)
 	}
-	for _, subject := range slices.Compact(slices.Sorted(slices.Values(slices.Concat(owners, others)))) {
+	names := slices.Compact(slices.Sorted(slices.Values(slices.Concat(owners, others))))
+	direct := len(names)
+	for i := 0; i < len(names); i++ {
+		subject, isReferenced := names[i], i >= direct
 		versions, err := whole.listAllVersions(ctx, subject)
 		// A schema can outlive its subject, as after a test broker's reset.
-		if IsUnknownSubject(err) || isForbidden(err) && !slices.Contains(owners, subject) {
+		if IsUnknownSubject(err) || isForbidden(err) && !isReferenced && !slices.Contains(owners, subject) {
 			continue
 		} else if err != nil {
 			return nil, fmt.Errorf("cannot list the versions of subject %.200s: %w", subject, err)
 		}
-		all = append(all, versions...)
+		all = append(all, Related{versions, isReferenced})
+		for _, v := range versions {
+			for _, r := range inContextOf(subject, v.References) {
+				// Parsers use their own copy of Protobuf's well-known types.
+				if !strings.HasPrefix(r.Name, "google/protobuf/") && !slices.Contains(names, r.Subject) {
+					names = append(names, r.Subject)
+				}
+			}
+		}
 	}
 	return all, nil
 }

@@ -21,14 +21,13 @@ func (s *scope) isEmpty() bool { return s.each == nil && s.start == s.end }
 
 // reading is a message as one of the types that it can have, or a field of it.
 type reading struct {
-	message messageType                  // nil for a field with another kind of value
-	field   protoreflect.FieldDescriptor // nil for a whole record, and if the type lacks the field
+	message *messageType
+	field   protoreflect.FieldDescriptor // nil for a whole message, and if the type lacks the field
 	scope
-
-	// maskMessage derives these from message, once for all its fields.
-	fields          protoreflect.FieldDescriptors
-	isEntry, isJSON bool
 }
+
+// nested returns the versions of a field's type, or nil if that is no message.
+func (r *reading) nested() []*messageType { return r.message.nested[r.field.Index()] }
 
 // maskMessage masks the fields of the message between two positions. It returns false for data that
 // is no message, or that could hide a field. depth is the number of messages around it.
@@ -37,12 +36,9 @@ func (m *editor) maskMessage(all []reading, at, end, depth int) bool {
 	for i := range all {
 		r := &all[i]
 		// The type of a message in an Any can be unknown to the registry.
-		name := r.message.FullName()
-		if r.each == nil && !r.isEmpty() && name == "google.protobuf.Any" {
+		if r.message.isAny && r.each == nil && !r.isEmpty() {
 			return false
 		}
-		r.fields, r.isEntry = r.message.Fields(), r.message.IsMapEntry()
-		r.isJSON = name == "google.protobuf.Struct" || name == "google.protobuf.Value" || name == "google.protobuf.ListValue"
 		isEntered = isEntered || !r.isEmpty()
 	}
 	if !isEntered || depth > maxNesting {
@@ -65,9 +61,9 @@ func (m *editor) maskMessage(all []reading, at, end, depth int) bool {
 		f.wire, f.start, f.value, f.end = kind, at, value, value+size
 		isSelected := false
 		for i := range all {
-			f.FieldDescriptor = all[i].fields.ByNumber(number)
+			f.FieldDescriptor = all[i].message.fields.ByNumber(number)
 			s := &inner[i]
-			s.field, s.scope = f.FieldDescriptor, scope{}
+			s.message, s.field, s.scope = all[i].message, f.FieldDescriptor, scope{}
 			m.enterValue(&s.scope, &all[i], &f)
 			m.isCounted = m.isCounted || s.each != nil
 			isSelected = isSelected || !s.isEmpty()
@@ -95,13 +91,13 @@ func (m *editor) enterValue(s *scope, around *reading, f *field) {
 	if around.isEmpty() {
 		return
 	}
-	switch isKey := around.isEntry && f.FieldDescriptor != nil && f.Number() == 1; {
+	switch isKey := around.message.isEntry && f.FieldDescriptor != nil && f.Number() == 1; {
 	case isKey && (around.each == nil || around.keepsKey):
 	case around.each != nil:
 		s.each = around.each
-	case around.isJSON: // JSON does not show the fields of these types
-		s.level, s.each = m.enterUnnamed(around.level, around.message.Name() == "ListValue", true)
-	case around.isEntry:
+	case around.message.isJSON: // JSON does not show the fields of these types
+		s.level, s.each = m.enterUnnamed(around.level, around.message.isJSONList, true)
+	case around.message.isEntry:
 		s.level = around.level
 	default:
 		m.enterMessageField(s, f, &around.level)
@@ -121,7 +117,6 @@ func (m *editor) maskField(all []reading, f *field, depth int) bool {
 		r := &all[i]
 		switch f.FieldDescriptor = r.field; {
 		case r.field != nil && f.hasItsType() && (len(all) == 1 || m.isWellFormed(f)):
-			r.message = r.field.Message()
 			if fitting = fitting[:len(fitting)+1]; len(fitting) <= i {
 				fitting[len(fitting)-1] = *r
 			}
@@ -138,7 +133,7 @@ func (m *editor) maskField(all []reading, f *field, depth int) bool {
 		return isSelected || !mayHide
 	}
 	if len(all) == 1 && all[0].each == nil { // most fields that a path enters
-		return all[0].message == nil || m.maskNested(all, f, depth+1)
+		return all[0].nested() == nil || m.maskNested(all, f, depth+1)
 	}
 	chosen, mustRemove := chooseAction(fitting)
 	switch {
@@ -148,11 +143,11 @@ func (m *editor) maskField(all []reading, f *field, depth int) bool {
 		f.FieldDescriptor = fitting[max(i, 0)].field
 		m.removeField(f)
 		return true
-	case chosen != nil && chosen.message == nil:
+	case chosen != nil && chosen.nested() == nil:
 		f.FieldDescriptor = chosen.field
 		return m.changeScalars(f, chosen.each)
 	}
-	nested := slices.DeleteFunc(fitting, func(r reading) bool { return r.message == nil })
+	nested := slices.DeleteFunc(fitting, func(r reading) bool { return r.nested() == nil })
 	isEntered := slices.ContainsFunc(nested, func(r reading) bool { return !r.isEmpty() })
 	return !isEntered || m.maskNested(nested, f, depth+1)
 }
@@ -168,7 +163,7 @@ func chooseAction(all []reading) (chosen *reading, mustRemove bool) {
 		}
 	}
 	return chosen, chosen != nil && slices.ContainsFunc(all, func(r reading) bool {
-		areVersions := r.field.FullName() == chosen.field.FullName() && r.message == nil && chosen.message == nil
+		areVersions := r.field.FullName() == chosen.field.FullName() && r.nested() == nil && chosen.nested() == nil
 		return r.field.Kind() != chosen.field.Kind() && !areVersions
 	})
 }
@@ -276,13 +271,35 @@ func (m *editor) maskNested(all []reading, f *field, depth int) bool {
 	_, lengthSize := protowire.ConsumeVarint(m.in[f.value:f.end])
 	content := f.value + lengthSize
 	m.cut(f.value, content)
-	start := len(m.out)
-	if !m.maskMessage(all, content, f.end, depth) {
+	start, readings := len(m.out), len(m.readings)
+	for i := range all {
+		if m.isRepeat(&all[i], all[:i]) {
+			continue
+		}
+		for _, t := range all[i].nested() {
+			m.readings = append(m.readings, reading{message: t, scope: all[i].scope})
+		}
+	}
+	if !m.maskMessage(m.readings[readings:], content, f.end, depth) {
 		return false
 	}
+	m.readings = m.readings[:readings]
 	m.cut(f.end, f.end)
 	m.insertLength(start)
 	return true
+}
+
+// isRepeat reports whether an earlier reading of a field leads into the same type with the same paths.
+// Such readings would multiply at each level.
+func (m *editor) isRepeat(r *reading, earlier []reading) bool {
+	for i := range earlier {
+		e := &earlier[i]
+		if e.nested()[0] == r.nested()[0] && e.each == r.each && e.keepsKey == r.keepsKey &&
+			slices.Equal(m.positions[e.start:e.end], m.positions[r.start:r.end]) {
+			return true
+		}
+	}
+	return false
 }
 
 // insertLength measures the output from start to its end, and inserts the length at start.

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync"
 
 	"google.golang.org/protobuf/reflect/protoreflect"
 
@@ -18,15 +19,37 @@ import (
 //  1. A record can have each name that its index means in any version, by any numbering. If a rule
 //     specifies the message, it has only that name for the rule's paths.
 //  2. It can have the fields that any version gives such a name, because versions rename and delete fields.
-//  3. It is masked as all these types in one pass (protobuf.go), so that no value is hashed twice.
+//  3. So can each message in it. Imported files have their own versions, which a class can combine freely.
+//  4. It is masked as all these types in one pass (protobuf.go), so that no value is hashed twice.
 
 // protobufFormat is the binary encoding of the messages of a schema.
 type protobufFormat struct {
-	versions []*serde.Codec // the record's own schema comes first
-	types    *remote.Cache[claim, []messageType]
+	versions []version // the record's own schema comes first
+	types    *remote.Cache[claim, []*messageType]
+
+	lock   sync.Mutex
+	byName map[protoreflect.FullName][]*messageType // the results of linkTypes
 }
 
-type messageType = protoreflect.MessageDescriptor
+// version is a file from which the producer of a record may have generated its classes.
+type version struct {
+	*serde.Codec
+	isImport bool // no index refers to this file
+}
+
+// beginsLike reports whether the first message of another file has the same name.
+func (v version) beginsLike(other *serde.Codec) bool {
+	a, b := v.MessageTypes(), other.MessageTypes()
+	return len(a) > 0 && len(b) > 0 && a[0].Name == b[0].Name
+}
+
+// messageType is one version of a type. It is immutable once findTypes has returned it.
+type messageType struct {
+	fields protoreflect.FieldDescriptors
+	nested [][]*messageType // the versions of each field's type, by the field's index; nil for scalars
+
+	isEntry, isAny, isJSON, isJSONList bool
+}
 
 // claim is what specifies the type of a record: a rule's message, or else the positions of its index.
 type claim struct{ message, positions string }
@@ -35,7 +58,8 @@ type claim struct{ message, positions string }
 const maxClaims = 1000
 
 func newProtobufFormat(own *serde.Codec) *protobufFormat {
-	return &protobufFormat{[]*serde.Codec{own}, remote.NewCache[claim, []messageType](maxClaims)}
+	return &protobufFormat{versions: []version{{Codec: own}}, types: remote.NewCache[claim, []*messageType](maxClaims),
+		byName: map[protoreflect.FullName][]*messageType{}}
 }
 
 var (
@@ -93,7 +117,7 @@ func (f *protobufFormat) maskContent(m *editor, paths []path, positions, data []
 }
 
 // findTypes returns the types that a record can have, for a rule's message or "".
-func (f *protobufFormat) findTypes(message string, positions []byte) ([]messageType, error) {
+func (f *protobufFormat) findTypes(message string, positions []byte) ([]*messageType, error) {
 	if message != "" {
 		positions = nil
 	}
@@ -113,6 +137,9 @@ func (f *protobufFormat) findTypes(message string, positions []byte) ([]messageT
 		}
 	} else if positions != nil {
 		for _, v := range f.versions {
+			if v.isImport {
+				continue
+			}
 			protobuf.EachMeaning(v.MessageTypes(), positions, func(name string) {
 				if !slices.Contains(names, name) {
 					names = append(names, name)
@@ -120,7 +147,12 @@ func (f *protobufFormat) findTypes(message string, positions []byte) ([]messageT
 			})
 		}
 	}
-	types := f.collectTypes(names)
+	f.lock.Lock()
+	defer f.lock.Unlock()
+	var types []*messageType
+	for _, name := range names {
+		types = append(types, f.linkTypes(protoreflect.FullName(name))...)
+	}
 	if types == nil {
 		return nil, errNoIndex
 	}
@@ -128,46 +160,63 @@ func (f *protobufFormat) findTypes(message string, positions []byte) ([]messageT
 	return types, nil
 }
 
-// collectTypes returns the types with these names in all versions, without most that another one covers.
-// Most versions only add fields, so usually one type is left for each name.
-func (f *protobufFormat) collectTypes(names []string) (types []messageType) {
-	for _, name := range names {
-		for _, v := range f.versions {
-			t := v.FindMessageType(name)
-			if t == nil || slices.ContainsFunc(types, func(other messageType) bool { return covers(other, t, pairs{}) }) {
-				continue
-			}
-			// The record's own version, or what covers it, stays first: it decides the form of new values.
-			if i := slices.IndexFunc(types, func(other messageType) bool { return covers(t, other, pairs{}) }); i >= 0 {
-				types[i] = t
-			} else {
-				types = append(types, t)
+// linkTypes returns the versions of a type. All fields of that type share them, so the work is the sum
+// of the numbers of versions, and not their product. The caller holds f.lock.
+func (f *protobufFormat) linkTypes(name protoreflect.FullName) []*messageType {
+	if types, ok := f.byName[name]; ok {
+		return types
+	}
+	var types []*messageType
+	for _, d := range f.collectVersions(name) {
+		isList := name == "google.protobuf.ListValue"
+		types = append(types, &messageType{fields: d.Fields(), nested: make([][]*messageType, d.Fields().Len()),
+			isEntry: d.IsMapEntry(), isAny: name == "google.protobuf.Any", isJSONList: isList,
+			isJSON: isList || name == "google.protobuf.Struct" || name == "google.protobuf.Value"})
+	}
+	f.byName[name] = types // before the fields, which can lead back to it
+	for _, t := range types {
+		for i := range t.nested {
+			if inner := t.fields.Get(i).Message(); inner != nil {
+				t.nested[i] = f.linkTypes(inner.FullName())
 			}
 		}
 	}
 	return types
 }
 
-// pairs are the types that covers has compared, or is comparing.
-type pairs map[[2]messageType]bool
+// collectVersions returns the versions of a type, without most that another one covers. Most versions
+// only add fields, so usually one is left.
+func (f *protobufFormat) collectVersions(name protoreflect.FullName) (all []descriptor) {
+	for _, v := range f.versions {
+		t := v.FindMessageType(string(name))
+		if t == nil || slices.ContainsFunc(all, func(other descriptor) bool { return covers(other, t) }) {
+			continue
+		}
+		// The record's own version, or what covers it, stays first: it decides the form of new values.
+		if i := slices.IndexFunc(all, func(other descriptor) bool { return covers(t, other) }); i >= 0 {
+			all[i] = t
+		} else {
+			all = append(all, t)
+		}
+	}
+	return all
+}
 
-// covers reports whether a type has all fields of another version of itself, at any depth.
-func covers(t, other messageType, seen pairs) bool {
-	if t == other || seen[[2]messageType{t, other}] {
-		return true
-	}
-	if t == nil || other == nil || t.FullName() != other.FullName() {
-		return false
-	}
-	seen[[2]messageType{t, other}] = true
+type descriptor = protoreflect.MessageDescriptor
+
+// covers reports whether a type has all fields of another version of itself. The types of fields need
+// only the same name, except for maps, whose keys are read as the field declares them.
+func covers(t, other descriptor) bool {
 	for i := range other.Fields().Len() {
 		want := other.Fields().Get(i)
 		f := t.Fields().ByNumber(want.Number())
 		isSame := f != nil && f.Name() == want.Name() && f.JSONName() == want.JSONName() && f.Kind() == want.Kind() &&
-			f.Cardinality() == want.Cardinality() && f.IsMap() == want.IsMap()
-		if !isSame || !covers(f.Message(), want.Message(), seen) {
+			f.Cardinality() == want.Cardinality() && f.IsMap() == want.IsMap() &&
+			(f.Message() == nil || f.Message().FullName() == want.Message().FullName()) &&
+			(!f.IsMap() || f.MapKey().Kind() == want.MapKey().Kind())
+		if !isSame {
 			return false
 		}
 	}
-	return true
+	return t.IsMapEntry() == other.IsMapEntry()
 }

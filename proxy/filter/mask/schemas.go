@@ -68,8 +68,8 @@ type topicNames struct{ client, broker string }
 
 // meaning is what an id has meant at the last lookup.
 type meaning struct {
-	format   format         // nil if the registry has responded, but not with all versions
-	versions []*serde.Codec // for Protobuf: see loadVersions
+	format   format    // nil if the registry has responded, but not with all versions
+	versions []version // for Protobuf: see loadVersions
 	// isDecided means that the id belonged to the subject, or was ambiguous.
 	isDecided bool
 }
@@ -154,7 +154,7 @@ func (s *schemas) lookUp(key schemaKey) (format, error) {
 	case err == nil && (found.IsOwned || !m.isDecided || !isKnown):
 		m.format, m.isDecided = newFormat(key.id, schema.Type(found.Format()), found.Text, found.Imports), found.IsOwned
 		if own, ok := m.format.(*protobufFormat); ok {
-			if m.versions, err = s.loadVersions(ctx, key, found, m.versions); err != nil {
+			if m.versions, err = s.loadVersions(ctx, key, found, own.versions[0], m.versions); err != nil {
 				if !errors.As(err, new(*remote.Unreachable)) { // the last format may lack a version
 					m.format = nil
 					s.last.Store(key, m, 1)
@@ -177,23 +177,22 @@ func (s *schemas) lookUp(key schemaKey) (format, error) {
 }
 
 // loadVersions returns the Protobuf schemas from which the producer of a record may have generated its
-// class: all versions of the subjects. It keeps the known ones, because classes outlive their deletion.
+// classes: all versions of the subjects and of their imports. It keeps the known ones, because classes
+// outlive their deletion.
 func (s *schemas) loadVersions(
-	ctx context.Context, key schemaKey, found remote.Resolved, known []*serde.Codec,
-) ([]*serde.Codec, error) {
+	ctx context.Context, key schemaKey, found remote.Resolved, own version, known []version,
+) ([]version, error) {
 	related, err := s.registry.ListRelated(ctx, key.id, found, key.subject.names()...)
 	all := slices.Clone(known)
 	for i := 0; i < len(related) && err == nil; i++ {
-		v := &related[i]
-		if schema.Type(v.Format()) != schema.Protobuf {
-			continue
-		}
-		var codec *serde.Codec
-		if codec, err = s.parseVersion(ctx, v); err != nil {
-			err = fmt.Errorf("cannot use version %d of subject %.200s; delete it permanently if no producer has it: %w",
-				v.Number, v.Subject, err)
-		} else if !slices.Contains(all, codec) {
-			all = append(all, codec)
+		var codecs []*serde.Codec
+		codecs, err = s.parseVersions(ctx, related[i].Versions)
+		// If a schema has only a public import, its index refers to that file.
+		isImport := related[i].IsReferenced && !slices.ContainsFunc(codecs, own.beginsLike)
+		for _, codec := range codecs {
+			if v := (version{codec, isImport}); !slices.Contains(all, v) {
+				all = append(all, v)
+			}
 		}
 	}
 	if topic := key.subject.topic.broker; err != nil && s.logged.IsNew(time.Now(), time.Minute, topic) {
@@ -201,6 +200,22 @@ func (s *schemas) loadVersions(
 			"topic", topic, "error", err.Error())
 	}
 	return all, err
+}
+
+// parseVersions parses the versions that are in Protobuf.
+func (s *schemas) parseVersions(ctx context.Context, versions []remote.Version) (all []*serde.Codec, err error) {
+	for _, v := range versions {
+		if schema.Type(v.Format()) != schema.Protobuf {
+			continue
+		}
+		codec, err := s.parseVersion(ctx, &v)
+		if err != nil {
+			return nil, fmt.Errorf("cannot use version %d of subject %.200s; delete it permanently if no producer has it: %w",
+				v.Number, v.Subject, err)
+		}
+		all = append(all, codec)
+	}
+	return all, nil
 }
 
 // parseVersion parses a version once, although each id of its subject needs it at each recheck.

@@ -62,7 +62,7 @@ func TestProtobufHasSeveralTypes(t *testing.T) {
 	} {
 		format := newTestFormat(t, schema.Protobuf, c.versions[0]).(*protobufFormat)
 		for _, text := range c.versions[1:] {
-			format.versions = append(format.versions, must(serde.NewCodec(schema.Protobuf, text, nil)))
+			format.versions = append(format.versions, version{Codec: must(serde.NewCodec(schema.Protobuf, text, nil))})
 		}
 		paths := testFilter(t, unusedRegistry, c.rule).rules[0].paths
 		got, _, err := format.mask(&newMasker([]byte(testSecret)).editor, paths, []byte(c.data))
@@ -82,13 +82,13 @@ func TestMessageAppliesToItsRule(t *testing.T) {
 	}
 }
 
-func TestVersionsComeFromTheRegistry(t *testing.T) {
-	ctx := testwait.Context(t)
-	schemas := must(store.Open(ctx, store.Config{Client: []kgo.Opt{kgo.SeedBrokers(brokertest.Start(t).Addr())},
+// startRegistry returns the URL of a registry, and the end of the paths that it lacks.
+func startRegistry(t *testing.T) (url string, broken *atomic.Value) {
+	schemas := must(store.Open(testwait.Context(t), store.Config{Client: []kgo.Opt{kgo.SeedBrokers(brokertest.Start(t).Addr())},
 		Topic: "_schemas", Group: "registry", Address: "http://127.0.0.1:1", Log: slog.New(slog.DiscardHandler),
 		Formats: map[schema.Type]schema.Format{schema.Protobuf: protobuf.Format{}}}))
-	defer schemas.Close()
-	var broken atomic.Value // the end of the paths that the registry lacks
+	t.Cleanup(func() { schemas.Close() })
+	broken = new(atomic.Value)
 	broken.Store("none")
 	handler := registry.New(registry.Config{Store: schemas})
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, q *http.Request) {
@@ -101,13 +101,19 @@ func TestVersionsComeFromTheRegistry(t *testing.T) {
 		}
 		handler.ServeHTTP(w, q)
 	}))
-	defer server.Close()
-	client := remote.New(remote.Config{URLs: []string{server.URL}})
+	t.Cleanup(server.Close)
+	return server.URL, broken
+}
+
+func TestVersionsComeFromTheRegistry(t *testing.T) {
+	ctx := testwait.Context(t)
+	url, broken := startRegistry(t)
+	client := remote.New(remote.Config{URLs: []string{url}})
 	register := func(subject, text string) schema.ID {
 		must(0, client.SetLevel(ctx, subject, "NONE"))
 		return schema.ID{Number: must(client.Register(ctx, subject, remote.Schema{Type: "PROTOBUF", Text: text}))}
 	}
-	newFilter := func() *Filter { return testFilter(t, server.URL, Rule{Replace: []Replacement{{"email", "x"}}}) }
+	newFilter := func() *Filter { return testFilter(t, url, Rule{Replace: []Replacement{{"email", "x"}}}) }
 	check := func(what string, f *Filter, topic string, id schema.ID, want string, wantCode protocol.Code) {
 		t.Helper()
 		var b record.Builder
@@ -133,7 +139,7 @@ func TestVersionsComeFromTheRegistry(t *testing.T) {
 	must(0, client.Delete(ctx, "t-value", 2, false))
 	check("a deleted version", newFilter(), "t", id, hidden, protocol.None)
 	check("a subject of another name", newFilter(), "other", id, hidden, protocol.None)
-	response := must(http.Get(server.URL + "/subjects/t-value/versions/1"))
+	response := must(http.Get(url + "/subjects/t-value/versions/1"))
 	defer response.Body.Close()
 	var version struct{ GUID string }
 	must(0, json.NewDecoder(response.Body).Decode(&version))
