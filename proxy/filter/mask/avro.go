@@ -20,7 +20,8 @@ func (f *avroFormat) mask(m *editor, paths []path, data []byte) ([]byte, bool, e
 	if f.root.Kind == avro.Bytes { // it has no fields, and Confluent's serializers omit its length
 		return data, false, nil
 	}
-	end := m.maskAvro(f.root, 0, 0, m.open(paths, data))
+	m.reset(data)
+	end := m.maskAvro(f.root, 0, 0, m.begin(paths))
 	if end != len(data) || m.err != nil {
 		return nil, false, errNotAvro
 	}

@@ -20,13 +20,7 @@ type editor struct {
 	hasLargeChange bool
 }
 
-// open begins with a record, and returns its level.
-func (m *editor) open(paths []path, data []byte) level {
-	m.reset(data)
-	return m.begin(paths)
-}
-
-// reset begins with a record, without its level.
+// reset begins with a record.
 func (m *editor) reset(data []byte) {
 	m.in = data
 	m.out = m.out[:0]
@@ -42,7 +36,7 @@ func (m *editor) cut(start, end int) {
 	m.from = end
 }
 
-// close returns the masked record, which is valid until the next one is opened. If nothing was
+// close returns the masked record, which is valid until the next reset. If nothing was
 // masked, changed is false, and the result is the original.
 func (m *editor) close() (masked []byte, changed bool) {
 	if m.from == 0 {

@@ -1,6 +1,7 @@
 package mask
 
 import (
+	"slices"
 	"strings"
 	"sync/atomic"
 	"unicode/utf8"
@@ -91,10 +92,8 @@ func (t *tracker) leave(l level) { t.positions = t.positions[:l.start] }
 
 // add adds a position to the level that begins at start.
 func (t *tracker) add(start int, p position) {
-	for _, known := range t.positions[start:] {
-		if known == p {
-			return // nested lists would otherwise double the positions each time
-		}
+	if slices.Contains(t.positions[start:], p) {
+		return // nested lists would otherwise double the positions each time
 	}
 	t.positions = append(t.positions, p)
 	if t.paths[p.path].segments[p.step].Kind == fieldpath.AnyPath { // it may stand for no step

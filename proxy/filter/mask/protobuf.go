@@ -240,15 +240,12 @@ func (m *editor) readMapKey(f *field) []byte {
 		key = []byte("0")
 	}
 	for len(entry) > 0 {
-		number, kind, n := protowire.ConsumeTag(entry)
-		if n < 0 {
-			return key
-		}
-		size := protowire.ConsumeFieldValue(number, kind, entry[n:])
+		number, kind, size := protowire.ConsumeField(entry)
 		if size < 0 {
 			return key
 		}
-		value := entry[n : n+size]
+		_, _, tagSize := protowire.ConsumeTag(entry)
+		value := entry[tagSize:size]
 		switch {
 		case number != 1 || kind != serde.WireType(f.MapKey().Kind()):
 		case kind == protowire.BytesType:
@@ -258,7 +255,7 @@ func (m *editor) readMapKey(f *field) []byte {
 		default:
 			key = appendNumber(nil, f.MapKey().Kind(), value)
 		}
-		entry = entry[n+size:]
+		entry = entry[size:]
 	}
 	return key
 }

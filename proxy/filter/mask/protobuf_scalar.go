@@ -90,11 +90,9 @@ var timeFields = map[protoreflect.FullName]struct{ first, count uint64 }{
 func (m *editor) appendHashedNumber(f *field, old []byte) {
 	kind := f.Kind()
 	hash := m.hasher.hashNumber(appendNumber(nil, kind, old))
-	switch kind {
-	case protoreflect.FloatKind:
+	if kind == protoreflect.FloatKind {
 		hash >>= numberBits - 24
-	case protoreflect.Int32Kind, protoreflect.Sint32Kind, protoreflect.Uint32Kind,
-		protoreflect.Fixed32Kind, protoreflect.Sfixed32Kind:
+	} else if integerBits(kind) == 32 {
 		hash >>= numberBits - 31
 	}
 	if limits, ok := timeFields[f.FullName()]; ok {
@@ -150,26 +148,24 @@ func appendParsed(out []byte, kind protoreflect.Kind, text string) []byte {
 	return protowire.AppendVarint(out, n)
 }
 
-// parseInteger returns the bits of a whole number, or 0 if it does not fit the kind.
-func parseInteger(kind protoreflect.Kind, text string) uint64 {
-	bits := 64
+func integerBits(kind protoreflect.Kind) int {
 	switch kind {
 	case protoreflect.Int32Kind, protoreflect.Sint32Kind, protoreflect.Uint32Kind,
 		protoreflect.Fixed32Kind, protoreflect.Sfixed32Kind:
-		bits = 32
+		return 32
 	}
-	var n uint64
-	var err error
+	return 64
+}
+
+// parseInteger returns the bits of a whole number, or 0 if it does not fit the kind.
+func parseInteger(kind protoreflect.Kind, text string) uint64 {
+	signed, err := strconv.ParseInt(text, 10, integerBits(kind))
+	n := uint64(signed)
 	switch kind {
 	case protoreflect.Uint32Kind, protoreflect.Uint64Kind, protoreflect.Fixed32Kind, protoreflect.Fixed64Kind:
-		n, err = strconv.ParseUint(text, 10, bits)
-	default:
-		var signed int64
-		signed, err = strconv.ParseInt(text, 10, bits)
-		n = uint64(signed)
-		if kind == protoreflect.Sint32Kind || kind == protoreflect.Sint64Kind {
-			n = protowire.EncodeZigZag(signed)
-		}
+		n, err = strconv.ParseUint(text, 10, integerBits(kind))
+	case protoreflect.Sint32Kind, protoreflect.Sint64Kind:
+		n = protowire.EncodeZigZag(signed)
 	}
 	if err != nil {
 		return 0
