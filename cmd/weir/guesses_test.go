@@ -9,6 +9,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"weir/broker/brokertest"
+	"weir/proxy"
+	"weir/proxy/filter"
+	"weir/proxy/filter/readonly"
 )
 
 // findCommand returns the command that a line begins with, and the remaining words.
@@ -37,7 +40,19 @@ func checkExists(t *testing.T, command, flags string) {
 
 func TestGuesses(t *testing.T) {
 	server := brokertest.Start(t).Addr()
+	readOnly, err := readonly.New(readonly.Config{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	guarded, err := proxy.Start(proxy.Config{Clusters: []proxy.Cluster{
+		{Upstream: []string{server}, Listen: "127.0.0.1:0", BasePort: -1, Filters: []filter.Filter{readOnly}},
+	}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer guarded.Close()
 	causes := map[string]string{ // of the errors in the table
+		"broker is too old":                "topics create a -b " + guarded.Addr(),
 		"accepts 1 arg(s)":                 "topics create a b -b " + server,
 		"topic %":                          "consume -f %k -b " + server,
 		`\n does not exist`:                `consume -f key:%k\n -b ` + server,
