@@ -12,6 +12,8 @@
 //     yaml, and a block of console after it;
 //   - a line in refusingFilters of proxy/file/refusals_test.go, and its name in the list of
 //     filters that TestProblems expects;
+//   - if it protects something: a selection of requests by their effects in package apis, not by a
+//     list of keys, and a case in proxy/internal/tests, which sends every API key through it;
 //   - the tag secret:"true" on each field of its configuration that holds a password, so that a
 //     variable such as ${NAME} in it is reported, and another key for it that ends in -file.
 package filter

@@ -28,6 +28,7 @@ Weir fails to start with these, although Kafka accepts them:
 | Configuration | Kafka | Reason |
 |---|---|---|
 | [security configs that Weir cannot honor](security.md#security-configs-that-weir-cannot-honor), custom JAAS login modules | all | ignoring them could admit other users |
+| OAUTHBEARER with a JWKS URL, but no validator class; adding that URL dynamically is rejected too | all | it would accept unsigned tokens |
 | a custom ´replica.selector.class´ or assignor | all | Weir loads no Java classes |
 | a key store without a usable key, a trust store with only unreadable certificates, or only TLS versions before 1.2 or cipher suites that Go lacks | all | the listener cannot work as configured |
 | another mechanism's module in the ´sasl.jaas.config´ of a listener's only mechanism, or of the one between nodes | all | Weir takes users only from the mechanism's own module |
