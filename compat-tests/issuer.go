@@ -39,19 +39,20 @@ func NewIssuer(t testing.TB) *Issuer {
 	return x
 }
 
-// Settings make the listener SASL of a Secured accept tokens of the issuer, and no others.
+// Settings make the SASL listeners of a Secured accept tokens of the issuer, and no others.
 func (x *Issuer) Settings() []string {
 	url := "file://" + x.Keys
-	const prefix = "listener.name.sasl.oauthbearer."
-	return []string{
-		prefix + "sasl.server.callback.handler.class=" + bearerPackage +
-			"OAuthBearerValidatorCallbackHandler",
-		prefix + "sasl.jaas.config=" + serverLogin("OAUTHBEARER"),
+	settings := []string{
 		"sasl.oauthbearer.jwks.endpoint.url=" + url,
 		"sasl.oauthbearer.expected.audience=kafka",
 		"sasl.oauthbearer.expected.issuer=https://issuer.test",
 		"KAFKA_OPTS=-Dorg.apache.kafka.sasl.oauthbearer.allowed.urls=" + url,
 	}
+	for _, prefix := range []string{"listener.name.sasl.oauthbearer.", "listener.name.sasltls.oauthbearer."} {
+		settings = append(settings, prefix+"sasl.jaas.config="+serverLogin("OAUTHBEARER"),
+			prefix+"sasl.server.callback.handler.class="+bearerPackage+"OAuthBearerValidatorCallbackHandler")
+	}
+	return settings
 }
 
 // Token returns a signed token of a user for the audience kafka. It is valid until end.
