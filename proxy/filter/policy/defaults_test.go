@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -145,6 +146,24 @@ func TestUnreadableDefaults(t *testing.T) {
 	wantTopics(t, b.Addr(), "c")
 }
 
+// lockedLog is written by the proxy's goroutines.
+type lockedLog struct {
+	mu   sync.Mutex
+	text strings.Builder
+}
+
+func (l *lockedLog) Write(p []byte) (int, error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.text.Write(p)
+}
+
+func (l *lockedLog) String() string {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.text.String()
+}
+
 func TestAutoCreation(t *testing.T) {
 	for _, versions := range []*kversion.Versions{kversion.Stable(), kversion.V0_10_2()} {
 		b := brokertest.Start(t)
@@ -154,7 +173,7 @@ func TestAutoCreation(t *testing.T) {
 			"ok": {MaxPartitions: 1, MaxRetentionMs: week, Names: "o.*"},
 		} {
 			q := &kmsg.MetadataRequest{AllowAutoTopicCreation: true, Topics: []kmsg.MetadataRequestTopic{{Topic: &name}, {Topic: new("old")}}}
-			var log strings.Builder
+			var log lockedLog
 			rules.Log = slog.New(slog.NewTextHandler(&log, nil))
 			c := connect(t, through(t, b.Addr(), rules), kgo.MaxVersions(versions))
 			resp, err := q.RequestWith(t.Context(), c.SeedBrokers()[0])
