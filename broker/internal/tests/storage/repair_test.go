@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -18,21 +19,35 @@ import (
 	"weir/internal/testkit/testdamage"
 	"weir/internal/testkit/testwait"
 	"weir/wal"
+	"weir/wal/vfs"
 )
 
 // repairBed is a cluster of three brokers with a topic t on all of them.
 type repairBed struct {
 	*testing.T
-	c   *broker.Cluster
-	x   *testbed.ClusterClient
-	log *testbed.Lines
-	dir string
+	c    *broker.Cluster
+	x    *testbed.ClusterClient
+	log  *testbed.Lines
+	dir  string
+	disk *pausableDisk
+}
+
+// pausableDisk creates no files while pause is locked.
+type pausableDisk struct {
+	vfs.FS
+	pause sync.RWMutex
+}
+
+func (d *pausableDisk) Create(name string) (vfs.File, error) {
+	d.pause.RLock()
+	defer d.pause.RUnlock()
+	return d.FS.Create(name)
 }
 
 func newRepairBed(t *testing.T, set ...string) *repairBed {
-	b := &repairBed{T: t, dir: t.TempDir()}
+	b := &repairBed{T: t, dir: t.TempDir(), disk: &pausableDisk{FS: vfs.Unsynced}}
 	set = append(set, "replica.fetch.wait.max.ms=20", "replica.fetch.backoff.ms=20", "fsync.enable=false")
-	b.c, b.log = testbed.StartClusterOf(t, 3, broker.ClusterConfig{Dir: b.dir, Set: set})
+	b.c, b.log = testbed.StartClusterOf(t, 3, broker.ClusterConfig{Config: broker.Config{FS: b.disk}, Dir: b.dir, Set: set})
 	b.x = testbed.NewClusterClient(t, b.c)
 	b.x.Create(t, "t", 1, 2, 3)
 	return b
@@ -115,11 +130,16 @@ func TestReplicasRepairEachOther(t *testing.T) {
 	b := newRepairBed(t, "log.scrub.interval.ms=100", "log.scrub.bytes.per.second=1000000000",
 		"replica.high.watermark.checkpoint.interval.ms=50")
 	want := b.produce(12)
-	for id, damaged := range map[int32][]int{1: {2, 3, 4, 5, 11}, 2: {4, 5, 6, 7, 11}, 3: {0, 2, 3, 6, 7}} {
-		for _, n := range damaged {
-			testdamage.Value(t, b.dirOf(id), numbered(n))
+	func() {
+		// A repair replaces the segment's file, and would drop damage that is done to the old one meanwhile.
+		b.disk.pause.Lock()
+		defer b.disk.pause.Unlock()
+		for id, damaged := range map[int32][]int{1: {2, 3, 4, 5, 11}, 2: {4, 5, 6, 7, 11}, 3: {0, 2, 3, 6, 7}} {
+			for _, n := range damaged {
+				testdamage.Value(t, b.dirOf(id), numbered(n))
+			}
 		}
-	}
+	}()
 	_, topic := b.x.Partition("t", 0)
 	for id := int32(1); id <= 3; id++ {
 		testbed.Eventually(t, "the replica is repaired", func() bool {
