@@ -261,12 +261,18 @@ func (s *scene) findOtherDir() {
 
 func (s *scene) addStoppedNode(isBroker bool) {
 	s.do(kmsg.RemoveRaftVoter, voter) // with three possible voters, the cluster would change them by itself
-	s.values["node"] = s.scenes
-	node := startNode(s.t, s.scenes, "127.0.0.1:0", brokertest.Set("cluster.join", s.first.Addr()))
+	id := 100 + s.scenes
+	s.values["node"] = id
+	node := startNode(s.t, id, "127.0.0.1:0", brokertest.Set("cluster.join", s.first.Addr()))
 	if !isBroker {
 		s.succeed(kmsg.UnregisterBroker, "BrokerID: $node")
 	}
 	if err := node.Close(); err != nil {
 		s.t.Fatal(err)
 	}
+	// The controller lets the node go before the first broker has published that.
+	testwait.Condition(s.t, "the stopped node is fenced", func() bool {
+		serving := s.do(kmsg.DescribeCluster, "").(*kmsg.DescribeClusterResponse).Brokers
+		return !slices.ContainsFunc(serving, func(b kmsg.DescribeClusterResponseBroker) bool { return int(b.NodeID) == id })
+	})
 }
