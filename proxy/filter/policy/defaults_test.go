@@ -5,9 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"os"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -146,24 +146,6 @@ func TestUnreadableDefaults(t *testing.T) {
 	wantTopics(t, b.Addr(), "c")
 }
 
-// lockedLog is written by the proxy's goroutines.
-type lockedLog struct {
-	mu   sync.Mutex
-	text strings.Builder
-}
-
-func (l *lockedLog) Write(p []byte) (int, error) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.text.Write(p)
-}
-
-func (l *lockedLog) String() string {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.text.String()
-}
-
 func TestAutoCreation(t *testing.T) {
 	for _, versions := range []*kversion.Versions{kversion.Stable(), kversion.V0_10_2()} {
 		b := brokertest.Start(t)
@@ -173,15 +155,19 @@ func TestAutoCreation(t *testing.T) {
 			"ok": {MaxPartitions: 1, MaxRetentionMs: week, Names: "o.*"},
 		} {
 			q := &kmsg.MetadataRequest{AllowAutoTopicCreation: true, Topics: []kmsg.MetadataRequestTopic{{Topic: &name}, {Topic: new("old")}}}
-			var log lockedLog
-			rules.Log = slog.New(slog.NewTextHandler(&log, nil))
+			log, err := os.CreateTemp(t.TempDir(), "") // the proxy's goroutines write it
+			if err != nil {
+				t.Fatal(err)
+			}
+			t.Cleanup(func() { _ = log.Close() })
+			rules.Log = slog.New(slog.NewTextHandler(log, nil))
 			c := connect(t, through(t, b.Addr(), rules), kgo.MaxVersions(versions))
 			resp, err := q.RequestWith(t.Context(), c.SeedBrokers()[0])
 			if err != nil {
 				t.Fatal(err)
 			}
-			if strings.Contains(log.String(), "topic="+name) == (name == "ok") {
-				t.Errorf("%s: logged %q", name, log.String())
+			if logged, err := os.ReadFile(log.Name()); err != nil || strings.Contains(string(logged), "topic="+name) == (name == "ok") {
+				t.Errorf("%s: logged %q (%v)", name, logged, err)
 			}
 			for _, got := range resp.Topics {
 				if *got.Topic == "old" && got.ErrorCode != 0 || *got.Topic != "old" && *got.Topic != name {
