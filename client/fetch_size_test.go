@@ -2,6 +2,7 @@ package client
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"io"
 	"math/rand/v2"
@@ -130,8 +131,10 @@ func (c *compressedTopic) poll(t *testing.T, opts ...kgo.Opt) (largest int) {
 		kgo.WithHooks(largeFetches{}))...)
 	for ctx := testwait.Context(t); c.left > 0; {
 		fetches := consumer.Client.PollFetches(ctx)
-		if err := fetches.Err(); err != nil {
-			t.Fatalf("with %d records left: %v", c.left, err)
+		for _, e := range fetches.Errors() {
+			if !errors.Is(e.Err, ErrDeferred) {
+				t.Fatalf("with %d records left: %v", c.left, e.Err)
+			}
 		}
 		size := 0
 		for r := range fetches.RecordsAll() {

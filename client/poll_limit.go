@@ -1,11 +1,10 @@
 package client
 
 import (
-	"fmt"
+	"errors"
 	"sync"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -16,13 +15,14 @@ const (
 	firstShareFetchBytes = 256
 )
 
-// errDeferred makes kgo fetch a batch again. It is retriable, so polls do not return it.
-var errDeferred = fmt.Errorf("the response has used up its memory: %w", kerr.RequestTimedOut)
+// ErrDeferred is the error with which a poll reports that a partition's next batch will be fetched again. Callers
+// ignore it. It must not be retriable: kgo would hide it, but also drop the partition's earlier records in the response.
+var ErrDeferred = errors.New("the response has used up its memory")
 
 // pollLimit bounds the memory of a client that polls. kgo decompresses a whole response before it
 // returns a record, so pollLimit adapts the size of fetches to the compression. If a response still
 // needs twice its memory, the remaining batches are deferred. That is the exception, because kgo
-// backs off from a partition whose first batch fails.
+// backs off from a partition with an error.
 //
 // Its invariants:
 //
@@ -102,7 +102,7 @@ func (l *pollLimit) Decompress(src []byte, codec kgo.CompressionCodecType) ([]by
 	deferring := l.deferring
 	l.mu.Unlock()
 	if deferring {
-		return nil, errDeferred
+		return nil, ErrDeferred
 	}
 	out, err := decompressor{}.Decompress(src, codec)
 	if l.isShare { // kgo does not call OnFetchBatchRead for share groups

@@ -313,6 +313,10 @@ func (r *Reader) decodeBatches(
 ) (all kgo.FetchPartition, next int64) {
 	next = s.Begin
 	for rest := answer.RecordBatches; len(rest) > 0 && *memory > 0 && all.Err == nil; {
+		isCutOff := len(rest) < minMessageSize || record.Batch(rest).Size() > len(rest)
+		if isCutOff && next > s.Begin { // Kafka ends a response within a batch, which kgo accepts only after another one
+			break
+		}
 		size := len(rest) // of a truncated or damaged batch, which kgo recognizes
 		if len(rest) >= record.HeaderSize {
 			// Messages of older formats have their size at the same place.

@@ -3,6 +3,7 @@ package client
 import (
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"io"
 	"strings"
 	"sync/atomic"
@@ -16,6 +17,7 @@ import (
 
 	"weir/broker/brokertest"
 	"weir/internal/testkit/testwait"
+	"weir/protocol/record"
 	"weir/proxy"
 	"weir/proxy/filter"
 )
@@ -111,6 +113,26 @@ func TestEmptyResponses(t *testing.T) {
 		if !errors.Is(err, want) || !errors.Is(c.Err, want) || want == nil && c.Next != 3 {
 			t.Errorf("the local log starts at %d: got %v and %+v, want %v", start, err, c, want)
 		}
+	}
+}
+
+// Kafka cuts a response off at its size limit, and compaction can leave a batch without records.
+func TestEmptyBatchBeforeCutOffBatch(t *testing.T) {
+	t.Parallel()
+	r := newTestReader(t, filter.OnResponse(func(_ *filter.Exchange, resp *kmsg.FetchResponse) error {
+		p := &resp.Topics[0].Partitions[0]
+		if first := record.Batch(p.RecordBatches); first.BaseOffset() == 0 {
+			empty := kmsg.RecordBatch{Length: record.HeaderSize - 12, Magic: 2, ProducerID: -1}
+			empty.CRC = int32(crc32.Checksum(empty.AppendTo(nil)[21:], crc32.MakeTable(crc32.Castagnoli)))
+			p.RecordBatches = append(empty.AppendTo(nil), first[first.Size():][:record.HeaderSize]...)
+		}
+		return nil
+	}))
+	if c := r.Fetch(t.Context(), Span{To: 3, End: 3}); c.Err != nil || c.Next != 1 {
+		t.Errorf("got %+v, want offset 1 next", c)
+	}
+	if got, err := readAll(t, r); got != "bc" || err != nil {
+		t.Errorf("got %q, %v, want the records b and c", got, err)
 	}
 }
 

@@ -5,9 +5,8 @@ import (
 	"errors"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"weir/internal/testkit/synctest"
 )
 
 func TestFirstResultPassesFrozenBrokers(t *testing.T) {

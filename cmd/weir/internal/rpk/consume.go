@@ -135,6 +135,9 @@ func (k *consumer) poll(ctx context.Context, kafka *kgo.Client) error {
 			return nil
 		}
 		for _, e := range fetches.Errors() {
+			if errors.Is(e.Err, client.ErrDeferred) {
+				continue
+			}
 			err := fmt.Errorf("cannot consume topic %q: %w", e.Topic, e.Err)
 			if !kerr.IsRetriable(err) && !isUnavailable(err) {
 				return err
