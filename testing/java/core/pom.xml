@@ -14,6 +14,7 @@
   </licenses>
 
   <properties>
+    <!-- The baseline of weir-testing-spring2, which depends on this jar. -->
     <maven.compiler.release>11</maven.compiler.release>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
   </properties>
@@ -22,7 +23,7 @@
     <dependency>
       <groupId>com.google.code.gson</groupId>
       <artifactId>gson</artifactId>
-      <version>2.13.1</version>
+      <version>2.15.0</version>
     </dependency>
     <!-- Tests bring their own version of JUnit. -->
     <dependency>
@@ -55,7 +56,7 @@
     <plugins>
       <plugin>
         <artifactId>maven-compiler-plugin</artifactId>
-        <version>3.14.0</version>
+        <version>3.16.0</version>
         <configuration>
           <compilerArgs>
             <arg>-Xlint:all,-processing</arg>
@@ -65,7 +66,7 @@
       </plugin>
       <plugin>
         <artifactId>maven-surefire-plugin</artifactId>
-        <version>3.5.3</version>
+        <version>3.7.0</version>
       </plugin>
     </plugins>
   </build>
@@ -83,7 +84,7 @@
         <plugins>
           <plugin>
             <artifactId>maven-jar-plugin</artifactId>
-            <version>3.4.2</version>
+            <version>3.5.1</version>
             <executions>
               <execution>
                 <id>program</id>

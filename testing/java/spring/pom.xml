@@ -14,10 +14,11 @@
   </licenses>
 
   <properties>
+    <!-- Spring Boot 3.2 and 3.3 cannot read the class files of Java 25. -->
     <maven.compiler.release>17</maven.compiler.release>
     <!-- Applications choose another release, usually with the BOM of Spring Boot. -->
-    <spring-kafka.version>4.0.2</spring-kafka.version>
-    <boot.version>4.0.2</boot.version>
+    <spring-kafka.version>4.2.1</spring-kafka.version>
+    <boot.version>4.2.1</boot.version>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
   </properties>
 
@@ -27,7 +28,7 @@
       <dependency>
         <groupId>org.junit</groupId>
         <artifactId>junit-bom</artifactId>
-        <version>6.0.2</version>
+        <version>6.1.3</version>
         <type>pom</type>
         <scope>import</scope>
       </dependency>
@@ -120,7 +121,7 @@
     <plugins>
       <plugin>
         <artifactId>maven-compiler-plugin</artifactId>
-        <version>3.14.0</version>
+        <version>3.16.0</version>
         <configuration>
           <compilerArgs>
             <arg>-Xlint:all,-processing</arg>
@@ -130,7 +131,7 @@
       </plugin>
       <plugin>
         <artifactId>maven-surefire-plugin</artifactId>
-        <version>3.5.3</version>
+        <version>3.7.0</version>
       </plugin>
     </plugins>
   </build>

@@ -14,6 +14,7 @@
   </licenses>
 
   <properties>
+    <!-- Applications of Spring Boot 2 run on Java 11, and it cannot read the class files of Java 25. -->
     <maven.compiler.release>11</maven.compiler.release>
     <!-- Applications choose another release, usually with the BOM of Spring Boot. -->
     <spring-kafka.version>2.8.11</spring-kafka.version>
@@ -82,7 +83,7 @@
     <plugins>
       <plugin>
         <artifactId>maven-compiler-plugin</artifactId>
-        <version>3.14.0</version>
+        <version>3.16.0</version>
         <configuration>
           <compilerArgs>
             <arg>-Xlint:all,-processing</arg>
@@ -92,7 +93,7 @@
       </plugin>
       <plugin>
         <artifactId>maven-surefire-plugin</artifactId>
-        <version>3.5.3</version>
+        <version>3.7.0</version>
       </plugin>
     </plugins>
   </build>

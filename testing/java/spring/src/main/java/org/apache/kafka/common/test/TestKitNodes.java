@@ -1,5 +1,7 @@
 package org.apache.kafka.common.test;
 
+import java.nio.file.Path;
+
 /** The number of brokers that Spring asks for. Spring knows this class by its name. */
 public final class TestKitNodes {
   final int brokers;
@@ -14,6 +16,11 @@ public final class TestKitNodes {
 
     /** Creates a builder for one broker. */
     public Builder() {}
+
+    /** Has no effect: Weir creates and deletes its own directories. */
+    public Builder setBaseDirectory(Path directory) {
+      return this;
+    }
 
     /** Has no effect: each broker of Weir can be the controller. */
     public Builder setCombined(boolean combined) {
