@@ -4,7 +4,7 @@ import math
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing, contextmanager
-from datetime import datetime, timezone
+from datetime import UTC, datetime
 from decimal import Decimal
 from pathlib import Path
 from queue import Queue
@@ -23,7 +23,7 @@ TIMEOUT = 60
 
 
 @contextmanager
-def consuming(kafka: Weir) -> Iterator["Queue[object]"]:
+def consuming(kafka: Weir) -> Iterator[Queue[object]]:
     """Run a member of the group billing, which commits each record before it reports it."""
     values: Queue[object] = Queue()
     stop = Event()
@@ -83,7 +83,7 @@ def test_failing_registry_is_not_a_missing_schema(
 
 
 def test_decimals_uuids_and_times(kafka_broker: Weir) -> None:
-    at = datetime(2025, 1, 31, 12, 30, tzinfo=timezone.utc)
+    at = datetime(2025, 1, 31, 12, 30, tzinfo=UTC)
     key = UUID(int=7)
     order = {"id": key, "total": Decimal("12.50"), "at": at}
     kafka_broker.produce("plain", order, key, timestamp=at)

@@ -1,7 +1,5 @@
 """Makes the blocking waits awaitable."""
 
-from __future__ import annotations
-
 import asyncio
 import socket
 import threading
@@ -9,9 +7,6 @@ from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from contextvars import ContextVar
-from typing import TypeVar
-
-T = TypeVar("T")
 
 
 class _Wait:
@@ -39,7 +34,7 @@ class _Wait:
 _current: ContextVar[_Wait | None] = ContextVar("wait", default=None)
 
 
-async def in_thread(blocking: Callable[[], T]) -> T:
+async def in_thread[T](blocking: Callable[[], T]) -> T:
     """Run a wait without blocking the event loop. A cancellation ends it in the broker too."""
     wait = _Wait()
     # The loop's own executor is small, and the application needs it to resolve addresses.

@@ -1,10 +1,8 @@
 """Calls the operations of the control API, which docs/control.md describes."""
 
-from __future__ import annotations
-
 import dataclasses
 from collections.abc import Mapping
-from typing import Any, TypeVar
+from typing import Any
 
 from weir_testing import _http
 from weir_testing._errors import WeirError
@@ -15,8 +13,6 @@ __tracebackhide__ = True  # pytest shows the test's line, not this module's sour
 TIMEOUT = 30
 
 _MAX_TIMEOUT = 1_000_000  # the broker takes milliseconds that fit into 31 bits
-
-T = TypeVar("T")
 
 
 class Control:
@@ -42,7 +38,7 @@ def needs_control(feature: str) -> WeirError:
     )
 
 
-def parse(kind: type[T], found: Mapping[str, Any]) -> T:
+def parse[T](kind: type[T], found: Mapping[str, Any]) -> T:
     """Fill a dataclass from a response, to which later brokers may add fields."""
     fields = dataclasses.fields(kind)  # type: ignore[arg-type]
     return kind(**{field.name: found[field.name] for field in fields})

@@ -1,7 +1,5 @@
 """Injected faults, and the check that they have fired."""
 
-from __future__ import annotations
-
 import logging
 from collections.abc import Iterable
 from typing import Any

@@ -1,7 +1,5 @@
 """The mistakes of clients that a broker has seen, which docs/troubleshooting.md explains."""
 
-from __future__ import annotations
-
 import os
 import time
 from collections.abc import Iterable, Mapping

@@ -1,7 +1,5 @@
 """Waits for a consumer group, and disturbs it."""
 
-from __future__ import annotations
-
 import os
 import sys
 from collections.abc import Sequence

@@ -4,8 +4,6 @@ It connects directly, because variables such as HTTP_PROXY can name a proxy that
 addresses of this machine.
 """
 
-from __future__ import annotations
-
 import http.client
 import json
 from datetime import date, time

@@ -1,7 +1,5 @@
 """Warns about the mistaken options that neither Python nor the broker rejects."""
 
-from __future__ import annotations
-
 import warnings
 from collections.abc import Iterable, Mapping
 

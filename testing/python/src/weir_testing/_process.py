@@ -1,7 +1,5 @@
 """Runs the program, and keeps its log."""
 
-from __future__ import annotations
-
 import io
 import json
 import logging

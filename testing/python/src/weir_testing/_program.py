@@ -1,7 +1,5 @@
 """Finds the program ``weir``."""
 
-from __future__ import annotations
-
 import errno
 import os
 import platform

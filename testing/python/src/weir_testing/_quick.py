@@ -1,7 +1,5 @@
 """Client configs that shorten the waits which only a consumer controls."""
 
-from __future__ import annotations
-
 from typing import Any
 
 

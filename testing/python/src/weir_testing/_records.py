@@ -1,7 +1,5 @@
 """Records, and their encoding in JSON."""
 
-from __future__ import annotations
-
 import base64
 import json
 from collections.abc import Mapping

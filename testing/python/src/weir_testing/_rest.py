@@ -1,7 +1,5 @@
 """Creates topics, and writes and reads records, through the REST proxy of the broker."""
 
-from __future__ import annotations
-
 import time
 import uuid
 from collections.abc import Iterable, Iterator, Mapping

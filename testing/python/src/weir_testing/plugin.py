@@ -1,7 +1,5 @@
 """The pytest plugin: fixtures, and the broker's log and summary beside a test that fails."""
 
-from __future__ import annotations
-
 import json
 import os
 import re
@@ -140,7 +138,7 @@ def _faults_since(
 
 
 @pytest.hookimpl(hookwrapper=True)
-def pytest_runtest_makereport(item: pytest.Item) -> Generator[None, Any, None]:
+def pytest_runtest_makereport(item: pytest.Item) -> Generator[None, Any]:
     """Add the summaries and logs of brokers to a test that has failed, and release its faults."""
     report: pytest.TestReport = (yield).get_result()
     if _group.first_hint:
