@@ -2,11 +2,11 @@
 
 use std::time::Duration;
 
-use base64::engine::general_purpose::STANDARD as BASE64;
 use base64::Engine;
+use base64::engine::general_purpose::STANDARD as BASE64;
 use serde_json::Value;
 
-use crate::{rest, Error, Result};
+use crate::{Error, Result, rest};
 
 pub const TIMEOUT: Duration = Duration::from_secs(30);
 const MAX_TIMEOUT: Duration = Duration::from_millis(i32::MAX as u64);

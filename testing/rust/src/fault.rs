@@ -4,9 +4,9 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::time::Duration;
 
-use serde_json::{json, Value};
+use serde_json::{Value, json};
 
-use crate::control::{list, number, text, Control};
+use crate::control::{Control, list, number, text};
 use crate::{Error, Result, Weir};
 
 /// Selects requests for [`Weir::fault`], and says what happens to them.

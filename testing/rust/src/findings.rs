@@ -5,7 +5,7 @@ use std::time::Duration;
 use serde_json::json;
 
 use crate::control::{list, text};
-use crate::{rest, Result, Weir};
+use crate::{Result, Weir, rest};
 
 /// A mistake of a client that the broker has seen.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -4,7 +4,7 @@ use std::io::Write;
 use std::sync::Once;
 use std::time::Duration;
 
-use serde_json::{json, Value};
+use serde_json::{Value, json};
 
 use crate::control::{self, list, number, text};
 use crate::{Result, Weir};

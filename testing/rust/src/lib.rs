@@ -20,7 +20,7 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
-pub use brokers::{Broker, Shutdown, ALL_BROKERS};
+pub use brokers::{ALL_BROKERS, Broker, Shutdown};
 use control::Control;
 use fault::Faults;
 pub use fault::{Fault, FaultSpec};
@@ -63,7 +63,7 @@ pub struct Weir {
 
 impl Weir {
     fn new(addresses: Value, process: Option<Process>) -> Self {
-        let log = process.as_ref().map(|process| Arc::clone(&process.log)).unwrap_or_default();
+        let log = process.as_ref().map_or_default(|process| Arc::clone(&process.log));
         if let Some(url) = addresses["control_url"].as_str() {
             log.add_findings_of(url);
         }

@@ -2,8 +2,8 @@ use std::ffi::{OsStr, OsString};
 use std::io::{BufRead, BufReader, ErrorKind, Write};
 use std::path::Path;
 use std::process::{Child, ChildStderr, Command, Stdio};
-use std::sync::mpsc::{channel, RecvTimeoutError};
 use std::sync::Arc;
+use std::sync::mpsc::{RecvTimeoutError, channel};
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
@@ -50,7 +50,7 @@ impl Process {
             std::thread::spawn(move || {
                 let mut line = String::new();
                 let read = BufReader::new(pipe).read_line(&mut line);
-                let _ = sender.send(read.map(|_| line).unwrap_or_default());
+                let _ = sender.send(read.map_or_default(|_| line));
             });
         }
         let mut process = Self { child, log, reader };

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use serde_json::{json, Value};
+use serde_json::{Value, json};
 
 use crate::control::{self, bytes, encode, list, number, text};
 use crate::{Record, Result, Weir};

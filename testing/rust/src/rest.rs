@@ -4,10 +4,10 @@ use std::collections::HashMap;
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::{Duration, Instant};
 
-use base64::engine::general_purpose::STANDARD as BASE64;
 use base64::Engine;
+use base64::engine::general_purpose::STANDARD as BASE64;
 use minreq::Request;
-use serde_json::{json, Value};
+use serde_json::{Value, json};
 
 use crate::{Error, Result};
 
@@ -143,7 +143,7 @@ fn read_until(consumer: &str, mut ends: HashMap<i64, i64>) -> Result<Vec<Record>
     let mut all = Vec::new();
     while !ends.is_empty() {
         let batch = send(minreq::get(&url).with_header("Accept", BINARY))?;
-        let batch = batch.as_array().map(Vec::as_slice).unwrap_or_default();
+        let batch = batch.as_array().map_or_default(Vec::as_slice);
         if batch.is_empty() {
             break; // the partitions end with markers of transactions
         }

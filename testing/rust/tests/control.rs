@@ -1,14 +1,14 @@
-use std::panic::{catch_unwind, AssertUnwindSafe};
+use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::process::Command;
 use std::sync::LazyLock;
 use std::time::Duration;
 
+use rdkafka::ClientConfig;
 use rdkafka::consumer::{BaseConsumer, CommitMode, Consumer};
 use rdkafka::producer::{BaseProducer, BaseRecord, Producer};
-use rdkafka::ClientConfig;
 use serde_json::json;
 use weir_testing::{
-    Error, FaultSpec, NewRecord, NewTopic, Query, Record, Shutdown, Weir, ALL_BROKERS,
+    ALL_BROKERS, Error, FaultSpec, NewRecord, NewTopic, Query, Record, Shutdown, Weir,
 };
 
 const TIMEOUT: Duration = Duration::from_secs(60);

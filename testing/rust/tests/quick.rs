@@ -4,9 +4,9 @@ use std::process::Command;
 use std::thread;
 use std::time::Duration;
 
-use rdkafka::consumer::{BaseConsumer, CommitMode, Consumer};
 use rdkafka::ClientConfig;
-use weir_testing::{quick_consumer_config, FaultSpec, Weir};
+use rdkafka::consumer::{BaseConsumer, CommitMode, Consumer};
+use weir_testing::{FaultSpec, Weir, quick_consumer_config};
 
 const TIMEOUT: Duration = Duration::from_secs(30);
 

@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 use rdkafka::consumer::{BaseConsumer, CommitMode, Consumer};
 use rdkafka::producer::{BaseProducer, BaseRecord, Producer};
 use rdkafka::{ClientConfig, Message};
-use weir_testing::{FaultSpec, Query, Shutdown, Weir, ALL_BROKERS};
+use weir_testing::{ALL_BROKERS, FaultSpec, Query, Shutdown, Weir};
 
 const TIMEOUT: Duration = Duration::from_secs(60);
 
