@@ -14,7 +14,7 @@ import (
 // envStore names a binary of versitygw. By default it is built.
 const envStore = "WEIR_COMPAT_VERSITYGW"
 
-const storeServer = "github.com/versity/versitygw/cmd/versitygw@v1.8.0"
+const storeServer = "github.com/versity/versitygw/cmd/versitygw@v1.12.0"
 
 // Store is an S3 server with one bucket, which keeps objects as files.
 type Store struct {

@@ -204,7 +204,7 @@ func (b *browser) isAccessible(what string) {
 		return
 	}
 	if b.eval(`typeof axe`) == "undefined" {
-		source, err := os.ReadFile(filepath.Join(packages.NPM(b.TB, "axe-core@4.14.1"), "axe-core", "axe.min.js"))
+		source, err := os.ReadFile(filepath.Join(packages.NPM(b.TB, "axe-core@4.14.2"), "axe-core", "axe.min.js"))
 		if err != nil {
 			b.Fatal(err)
 		}

@@ -23,8 +23,8 @@ import (
 // scripts of an image of Kafka.
 
 const (
-	nodeModule   = "@testcontainers/kafka@11.8.1" // later versions need Node.js 22
-	pythonModule = "testcontainers==4.15.0"
+	nodeModule   = "@testcontainers/kafka@12.2.0"
+	pythonModule = "testcontainers==4.16.0"
 )
 
 func TestGoModule(t *testing.T) {

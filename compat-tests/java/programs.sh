@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Runs a Java program of this folder: programs.sh CLASS ARGUMENT... It builds the programs first if
-# their sources have changed. Needs Java 17 and Maven. The program replaces this shell, so that the
+# their sources have changed. Needs Java 25 and Maven. The program replaces this shell, so that the
 # caller can send signals to it.
 #
 # WEIR_KAFKA_JARS       folder for the built programs (default ~/.cache/weir-kafka)

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Runs Apache Kafka from its published jars: a broker to compare with, and the command line tools.
-# Needs Java 17 and Maven.
+# Needs Java 25 and Maven.
 #
 #   kafka.sh jars VERSION
 #       download the jars of a version if they are missing, and print their folder

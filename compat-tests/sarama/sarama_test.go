@@ -22,7 +22,7 @@ const (
 	envKeep = "WEIR_COMPAT_SARAMA_KEEP" // folder for the output and the brokers' logs
 
 	module    = "github.com/IBM/sarama"
-	toxiproxy = "github.com/Shopify/toxiproxy/v2/cmd/server@v2.11.0"
+	toxiproxy = "github.com/Shopify/toxiproxy/v2/cmd/server@v2.13.0"
 	// The newest version of Kafka that this release of sarama is tested with. The suite chooses its
 	// tests and the paths of Kafka's tools by it. The tools themselves are those of kafka.sh.
 	release = "4.3.1"

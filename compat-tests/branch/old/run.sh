@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Runs a broker of Kafka 0.11 with its ZooKeeper on free ports of 127.0.0.1: run.sh DIR. It prints
-# "ready: " and its address. Needs Java 17 and Maven. The broker replaces this shell, so that the
+# "ready: " and its address. Needs Java 25 and Maven. The broker replaces this shell, so that the
 # caller can send signals to it.
 #
 # WEIR_KAFKA_JARS   parent of the folder with the jars (default ~/.cache/weir-kafka)

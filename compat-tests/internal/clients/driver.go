@@ -43,7 +43,7 @@ func java(version string) driver {
 		dir := packages.Cached(t, "java", []string{version, pom, program}, func(dir string) {
 			packages.Run(t, "mvn", "-q", "-B", "-f", pom, "dependency:copy-dependencies",
 				"-Dkafka.version="+version, "-DoutputDirectory="+dir)
-			packages.Run(t, "javac", "--release", "17", "-cp", filepath.Join(dir, "*"), "-d", dir, program)
+			packages.Run(t, "javac", "-cp", filepath.Join(dir, "*"), "-d", dir, program)
 		})
 		return exec.Command("java", "-Xmx512m", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC",
 			"-Xlog:disable", "-Xlog:all=warning:stderr", // by default, the JVM warns on standard output
@@ -51,10 +51,10 @@ func java(version string) driver {
 	}
 }
 
-func python(library, requirement string) driver {
+func python(interpreter, library, requirement string) driver {
 	return func(t testing.TB) *exec.Cmd {
-		cmd := exec.Command("python3", "-S", source(t, "driver.py"), library) // -S hides site-packages
-		cmd.Env = append(os.Environ(), "PYTHONPATH="+packages.Pip(t, requirement))
+		cmd := exec.Command(interpreter, "-S", source(t, "driver.py"), library) // -S hides site-packages
+		cmd.Env = append(os.Environ(), "PYTHONPATH="+packages.PipFor(t, interpreter, requirement))
 		return cmd
 	}
 }

@@ -52,8 +52,9 @@ var Serializers = []Serializer{
 }
 
 func pythonSerializer(t testing.TB) *exec.Cmd {
-	cmd := exec.Command("python3", "-S", source(t, "serializer.py"))
-	cmd.Env = append(os.Environ(), "PYTHONPATH="+packages.Pip(t, packages.ConfluentSchemas, packages.Tink, packages.HKDF))
+	cmd := exec.Command(packages.TinkPython, "-S", source(t, "serializer.py"))
+	cmd.Env = append(os.Environ(),
+		"PYTHONPATH="+packages.PipFor(t, packages.TinkPython, packages.ConfluentSchemas, packages.Tink, packages.HKDF))
 	return cmd
 }
 

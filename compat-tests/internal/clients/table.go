@@ -24,16 +24,16 @@ type Client struct {
 var table = []Client{
 	{Name: "java-3.9", Acks: -1, library: java("3.9.1")},
 	{Name: "java-4.4", Acks: -1, library: java("4.4.0"), short: true},
-	{Name: "confluent-kafka-2.8", Acks: -1, library: python("confluent-kafka", packages.ConfluentKafka28)},
-	{Name: "confluent-kafka", Acks: -1, library: python("confluent-kafka", packages.ConfluentKafka), short: true},
+	{Name: "confluent-kafka-2.8", Acks: -1, library: python(packages.ConfluentKafka28Python, "confluent-kafka", packages.ConfluentKafka28)},
+	{Name: "confluent-kafka", Acks: -1, library: python("python3", "confluent-kafka", packages.ConfluentKafka), short: true},
 	// The system's version. Its producer does not stay connected: each Send is a process, because kcat
 	// buffers its input. It has no explicit commit, so Commit waits for the automatic one. It exits
 	// after an error, and when all brokers are down.
 	{Name: "kcat", Acks: -1, library: kcat{}},
 	{Name: "kafkajs", Acks: -1, library: driver(kafkaJS), short: true},
 	// After INVALID_RECORD, its producer fails all later records, also with Apache Kafka.
-	{Name: "kafka-python", Acks: -1, library: python("kafka-python", packages.KafkaPython), short: true},
-	{Name: "aiokafka", Acks: 1, library: python("aiokafka", packages.AIOKafka)},
+	{Name: "kafka-python", Acks: -1, library: python("python3", "kafka-python", packages.KafkaPython), short: true},
+	{Name: "aiokafka", Acks: 1, library: python("python3", "aiokafka", packages.AIOKafka)},
 	{Name: "franz-go", Acks: -1, library: franzGo{}},
 	// Its commit has no result: Read or Close returns the error.
 	{Name: "sarama", Acks: 1, library: saramaGo{}},
@@ -44,7 +44,7 @@ var table = []Client{
 // shareTable has the share consumers, which Each leaves out. Where they start is a config of their group.
 var shareTable = []Client{
 	{Name: "franz-go-share", Acks: -1, Share: true, library: franzGo{share: true}},
-	{Name: "confluent-kafka-share", Acks: -1, Share: true, library: python("confluent-kafka-share", packages.ConfluentKafka)},
+	{Name: "confluent-kafka-share", Acks: -1, Share: true, library: python("python3", "confluent-kafka-share", packages.ConfluentKafka)},
 }
 
 // WithShareConsumers returns the rows of [All], and the share consumers. With -short, it adds only

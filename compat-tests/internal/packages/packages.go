@@ -31,13 +31,26 @@ const (
 	HKDF               = "hkdf==0.0.3"
 )
 
-// Pip installs Python packages with their required dependencies, and returns the value of PYTHONPATH.
+// The newest releases of Python for which these libraries have wheels. For pyenv, they are also in
+// compat-tests/.python-version.
+const (
+	ConfluentKafka28Python = "python3.13"
+	TinkPython             = "python3.14"
+)
+
+// Pip installs packages for python3 with their required dependencies, and returns the value of PYTHONPATH.
 func Pip(t testing.TB, packages ...string) string {
 	t.Helper()
-	python := Run(t, "python3", "-c", "import sysconfig; print(sysconfig.get_config_var('SOABI'))")
-	return Cached(t, "pip", append([]string{python}, packages...), func(dir string) {
+	return PipFor(t, "python3", packages...)
+}
+
+// PipFor is Pip for another interpreter.
+func PipFor(t testing.TB, python string, packages ...string) string {
+	t.Helper()
+	abi := Run(t, python, "-c", "import sysconfig; print(sysconfig.get_config_var('SOABI'))")
+	return Cached(t, "pip", append([]string{abi}, packages...), func(dir string) {
 		Run(t, slices.Concat([]string{
-			"python3", "-m", "pip", "install", "--quiet", "--disable-pip-version-check", "--target", dir,
+			python, "-m", "pip", "install", "--quiet", "--disable-pip-version-check", "--target", dir,
 		}, packages)...)
 	})
 }

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Runs a program of this folder with an old release of Kafka's client: run.sh RELEASE CLASS
 # ARGUMENT... It downloads the client and builds the program first, unless an earlier run has done
-# so. Needs Java 17 and Maven.
+# so. Needs Java 25 and Maven.
 #
 # WEIR_KAFKA_JARS  folder for the built programs (default ~/.cache/weir-kafka)
 set -euo pipefail
