@@ -21,18 +21,18 @@ jobs:
           fetch-depth: 0 # the other tags decide whether this release is the latest
       - uses: actions/setup-go@v6
         with:
-          go-version: 1.26.x # go.mod's 1.26.0 lacks later fixes, and is too old for some tools
+          go-version: 1.27.x # go.mod's 1.27.0 lacks later fixes
           check-latest: true
       - uses: actions/setup-python@v6
         with:
-          python-version: "3.11"
+          python-version: "3.15"
       - uses: actions/setup-node@v5
         with:
-          node-version: 22
+          node-version: 26
       - uses: actions/setup-java@v5
         with:
           distribution: temurin
-          java-version: 17
+          java-version: 25
       - uses: docker/setup-qemu-action@v3
       - name: Publish
         env:

@@ -34,10 +34,9 @@ jobs:
           fetch-depth: 0 # rolling upgrades build the released commits
       - uses: actions/setup-go@v6
         with:
-          go-version: 1.26.x
+          go-version: 1.27.x
           cache-dependency-path: "**/go.sum"
-      - uses: mamba-org/setup-micromamba@v2
-        if: matrix.suite == 'kubernetes'
+      - uses: mamba-org/setup-micromamba@v2 # for .ci/install
       # Network namespaces and mounts need root. Rust and the caches are in the runner's HOME.
       - run: sudo env "HOME=$HOME" "PATH=$PATH" CI=true make soak SUITES=${{ matrix.suite }}
       - uses: actions/upload-artifact@v4
@@ -53,6 +52,6 @@ jobs:
       - uses: actions/checkout@v5
       - uses: actions/setup-go@v6
         with:
-          go-version: 1.26.x
+          go-version: 1.27.x
           check-latest: true
       - run: go run golang.org/x/vuln/cmd/govulncheck@latest ./...

@@ -20,8 +20,9 @@ jobs:
           fetch-depth: 0 # make lint compares with an earlier commit
       - uses: actions/setup-go@v6
         with:
-          go-version: 1.26.x
+          go-version: 1.27.x
           cache-dependency-path: "**/go.sum"
+      - uses: mamba-org/setup-micromamba@v2 # for .ci/install
       # Faults of links and disks need root. Rust and the caches are in the runner's HOME.
       - run: sudo env "HOME=$HOME" "PATH=$PATH" CI=true .ci/run
 
@@ -33,7 +34,7 @@ jobs:
       - uses: actions/checkout@v5
       - uses: actions/setup-go@v6
         with:
-          go-version: 1.26.x
+          go-version: 1.27.x
           cache-dependency-path: "**/go.sum"
       - run: make test
 
@@ -45,7 +46,7 @@ jobs:
       - uses: actions/checkout@v5
       - uses: actions/setup-go@v6
         with:
-          go-version: 1.26.x
+          go-version: 1.27.x
       - name: The tests that pass in Wine
         shell: bash
         run: |
