@@ -134,10 +134,6 @@ linters:
           deny:
             - {pkg: weir/internal/testkit, desc: &tests only tests may import this}
             - {pkg: weir/broker/internal/tests, desc: *tests}
-        bubbles:
-          files: [$all, "!${config-path}/internal/testkit/synctest/**", "!**/*example_test.go"]
-          deny:
-            - {pkg: testing/synctest, desc: "it can crash the race detector: use internal/testkit/synctest"}
 
         # Narrower rules.
         handlers:

@@ -1,5 +1,5 @@
 # Builds the image on any system with Docker: docker build -t weir .
-ARG GO_IMAGE=golang:1.26
+ARG GO_IMAGE=golang:1.27
 ARG DEBIAN_IMAGE=debian:12-slim
 
 # Docker compares copied files by their content, so only a change of what remains in /src compiles again.

@@ -1,8 +1,7 @@
 # Commands for contributors. Build, run and test need make and Go; the others name what they need.
 
 GO        ?= go
-# Runs of each fuzz target. This may be a time, but before Go 1.27 a target can then fail with
-# "context deadline exceeded" for no reason (https://go.dev/issue/75804).
+# Runs of each fuzz target, or a time.
 FUZZTIME  ?= 10000x
 IMAGE     ?= weir
 PREFIX    ?= /usr/local
@@ -25,9 +24,8 @@ SKIP      :=
 VIRTUAL   := broker/internal/tests/virtual
 MODULES   := . compat-tests bench testing/go testing/go/test testing/examples/go
 
-# .ci/install gets this version from conda-forge if it can, because compiling it takes minutes.
-GOLANGCI_VERSION := 2.12.2
-GOLANGCI ?= $(or $(wildcard $(CURDIR)/bin/conda/bin/golangci-lint),$(GO) run github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v$(GOLANGCI_VERSION))
+# The linter must be compiled by a release of Go that is at least as new as the code's.
+GOLANGCI ?= $(GO) run github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.16.0
 # With a cache that checkouts share, it would report the files of another one.
 export GOLANGCI_LINT_CACHE := $(CURDIR)/bin/golangci
 

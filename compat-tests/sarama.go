@@ -181,7 +181,7 @@ func (Sarama) Consume(
 			}
 			records = append(records, got)
 		case err := <-p.Errors():
-			return records, fmt.Errorf("after %d of %d records: %w", len(records), n, err)
+			return records, fmt.Errorf("after %d of %d records: %w", len(records), n, *err)
 		case <-ctx.Done():
 			return records, fmt.Errorf("after %d of %d records: %w", len(records), n, ctx.Err())
 		}

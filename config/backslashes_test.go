@@ -7,14 +7,14 @@ import (
 
 func TestCheckBackslashes(t *testing.T) {
 	for line, want := range map[string]string{
-		`log.dirs=C:\kafka\data`:                      "write log.dirs=C:/kafka/data",
-		`log.dirs = C:\kafka\new,D:\kafka`:            "write log.dirs=C:/kafka/new,D:/kafka",
-		`log.dirs=C:\\kafka\data`:                     "write log.dirs=C:/kafka/data",
-		`log.dirs=\\server\share`:                     "write log.dirs=//server/share",
-		`log.dirs=data\kafka`:                         "write log.dirs=data/kafka",
-		`log.dirs=D:\`:                                "write log.dirs=D:/",
-		`ssl.keystore.location: C:\users\a b\key.p12`: "write ssl.keystore.location=C:/users/a b/key.p12",
-		`fixtures=C:\users\a`:                         "write fixtures=C:/users/a",
+		`log.dirs=C:\kafka\data`:                                       "write log.dirs=C:/kafka/data",
+		`log.dirs = C:\kafka\new,D:\kafka`:                             "write log.dirs=C:/kafka/new,D:/kafka",
+		`log.dirs=C:\\kafka\data`:                                      "write log.dirs=C:/kafka/data",
+		`log.dirs=\\server\share`:                                      "write log.dirs=//server/share",
+		`log.dirs=data\kafka`:                                          "write log.dirs=data/kafka",
+		`log.dirs=D:\`:                                                 "write log.dirs=D:/",
+		`ssl.keystore.location: C:\users\a b\key.p12`:                  "write ssl.keystore.location=C:/users/a b/key.p12",
+		`fixtures=C:\users\a`:                                          "write fixtures=C:/users/a",
 		`a.jaas.config=X required password="hush" keyTab="C:\keys\a";`: `write C:/keys/a`,
 		`a.url=file:///C:\keys\a`:                                      `write C:/keys/a`,
 

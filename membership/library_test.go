@@ -6,10 +6,10 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/internal/net/memnet"
-	"weir/internal/testkit/synctest"
 )
 
 // If one of these tests fails after an upgrade of Serf or memberlist, see decision 0030.

@@ -9,10 +9,10 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/internal/net/resolve"
-	"weir/internal/testkit/synctest"
 )
 
 // plain implements Streams without a handshake.

@@ -58,7 +58,7 @@ func TestReadableRecords(t *testing.T) {
 	}
 	got := ""
 	for _, r := range c.Read(Query{Topic: "orders", Form: "readable"}) {
-		got += fmt.Sprintf("%x=%x %s=%s\n", r.Key, r.Value, r.ReadableKey, r.ReadableValue)
+		got += fmt.Sprintf("%x=%x %s=%s\n", r.Key, r.Value, string(r.ReadableKey), string(r.ReadableValue))
 	}
 	const want = `00000000010261=00000000020e "a"={"id":7}
 00000000010261= "a"=

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -15,7 +16,6 @@ import (
 
 	"weir/broker"
 	"weir/internal/net/memnet"
-	"weir/internal/testkit/synctest"
 	"weir/internal/testkit/testenv"
 	"weir/proxy"
 )

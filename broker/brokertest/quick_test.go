@@ -6,11 +6,11 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"weir/internal/testkit/synctest"
 	"weir/internal/testkit/testwait"
 )
 

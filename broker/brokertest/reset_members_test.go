@@ -7,13 +7,13 @@ import (
 	"runtime"
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/broker"
-	"weir/internal/testkit/synctest"
 	"weir/internal/testkit/testwait"
 	"weir/protocol"
 )

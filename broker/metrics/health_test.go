@@ -7,13 +7,13 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"go.yaml.in/yaml/v3"
 
 	"weir/controller"
 	"weir/internal/report/nodehealth"
 	"weir/internal/sys/memuse"
-	"weir/internal/testkit/synctest"
 )
 
 func TestHealthMetrics(t *testing.T) {

@@ -15,6 +15,7 @@ var largeInitializations = map[string]string{
 	"google.golang.org/protobuf/reflect/protodesc": "links the schemas of records in Protobuf",
 	"github.com/dlclark/regexp2/v2/syntax":         "Java's regular expressions in Kafka's tools",
 	"github.com/xdg-go/stringprep":                 "the names and passwords of SCRAM",
+	"encoding/gob":                                 "Kerberos and Raft import it; as the first user of reflect, it makes the runtime list all types",
 	"github.com/prometheus/procfs":                 "metrics of the process",
 	"github.com/google/jsonschema-go/jsonschema":   "checks records against a JSON Schema",
 }

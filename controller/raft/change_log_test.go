@@ -5,10 +5,10 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/controller"
-	"weir/internal/testkit/synctest"
 )
 
 func TestChangeLog(t *testing.T) {

@@ -7,12 +7,12 @@ import (
 	"io"
 	"net"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/raft"
 
 	"weir/controller"
-	"weir/internal/testkit/synctest"
 	"weir/wal/vfs"
 )
 

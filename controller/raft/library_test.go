@@ -11,11 +11,11 @@ import (
 	"strconv"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/raft"
 
-	"weir/internal/testkit/synctest"
 	"weir/wal/vfs"
 )
 

@@ -5,9 +5,9 @@ import (
 	"io"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"weir/internal/sys/syserr"
-	"weir/internal/testkit/synctest"
 	"weir/wal/vfs"
 )
 

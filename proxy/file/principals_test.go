@@ -55,12 +55,12 @@ func TestUserHints(t *testing.T) {
 	tokens := properties(t, "sasl.oauthbearer.jwks.endpoint.url="+issuer.KeysURL(), "sasl.oauthbearer.allow.unverified.audience=true",
 		"sasl.oauthbearer.allow.unverified.issuer=true")
 	for text, want := range map[string]string{
-		"name: a":                                "",
-		"filters: [{read-only: {clients: [x]}}]": "",
-		"filters: [{read-only: {users: ['*']}}]": "",
-		"name: a" + rule:                         "authenticate to the brokers with GSSAPI",
-		"mode: single" + rule:                    "all clients are unauthenticated",
-		"sasl: {users: [{name: ann, password: secret}]}" + rule:                                                                  "",
+		"name: a":                                               "",
+		"filters: [{read-only: {clients: [x]}}]":                "",
+		"filters: [{read-only: {users: ['*']}}]":                "",
+		"name: a" + rule:                                        "authenticate to the brokers with GSSAPI",
+		"mode: single" + rule:                                   "all clients are unauthenticated",
+		"sasl: {users: [{name: ann, password: secret}]}" + rule: "",
 		"sasl: {mechanisms: [PLAIN, OAUTHBEARER], settings-file: " + tokens + ", users: [{name: ann, password: secret}]}" + rule: `user "ann" has a password here`,
 	} {
 		f, err := Read(write(t, "clusters:\n- upstream: [\"127.0.0.1:1\"]\n  listen: 127.0.0.1:0\n  "+text+"\n"))

@@ -46,14 +46,14 @@ func checkWarning(t *testing.T, lines, want string) {
 // These values are accepted, but not silently.
 func TestCautions(t *testing.T) {
 	for lines, want := range map[string]string{
-		"base-port: 19100.7":                   `:4: the value "19100.7" counts as 19100`,
-		"base-port: 1.91e4":                    "",
-		"filters: [{read-only: {groups: ''}}]": `the value "" counts as false`,
-		"filters: [{read-only: ~}]":            "",
-		"standby:":                             "this key has no value",
-		"filters: [" + accessEntry("~") + "]":  "this element is empty",
-		"filters: [{policy: {names: ''}}]":     "it has no rules",
-		"filters: [{policy: {min-partitions: 3, max-partitions: 2}}]":                       "a minimum is above its maximum",
+		"base-port: 19100.7":                                          `:4: the value "19100.7" counts as 19100`,
+		"base-port: 1.91e4":                                           "",
+		"filters: [{read-only: {groups: ''}}]":                        `the value "" counts as false`,
+		"filters: [{read-only: ~}]":                                   "",
+		"standby:":                                                    "this key has no value",
+		"filters: [" + accessEntry("~") + "]":                         "this element is empty",
+		"filters: [{policy: {names: ''}}]":                            "it has no rules",
+		"filters: [{policy: {min-partitions: 3, max-partitions: 2}}]": "a minimum is above its maximum",
 		"filters: [{rate-limit: {requests-per-second: .nan, bytes-per-second: 1}}]":         "counts as NaN",
 		"filters: [{read-only: {clients: ['.*']}}]":                                         "list each id",
 		"filters: [" + maskEntry("a", "'x, y'") + "]":                                       "list each path",

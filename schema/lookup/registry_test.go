@@ -9,9 +9,9 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
-	"weir/internal/testkit/synctest"
 	"weir/protocol/record"
 	"weir/schema"
 	"weir/schema/remote"

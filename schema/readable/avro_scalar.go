@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"uuid"
 
 	"weir/schema/avro"
 )
@@ -105,7 +106,7 @@ func (avroPresenter) AppendBytes(out []byte, t *avro.Type, b []byte) []byte {
 			}
 		}
 	case logical == logicalUUID && len(b) == 16:
-		return fmt.Appendf(out, `"%x-%x-%x-%x-%x"`, b[:4], b[4:6], b[6:8], b[8:10], b[10:])
+		return fmt.Appendf(out, `"%s"`, uuid.UUID(b))
 	case logical == logicalDuration && len(b) == 12:
 		part := binary.LittleEndian.Uint32
 		return fmt.Appendf(out, `"`+durationFormat+`"`, part(b), part(b[4:]), part(b[8:]))

@@ -51,7 +51,7 @@ func TestSplit(t *testing.T) {
 		"[{}\n{}]":        "1:{} line 2, element 1: the JSON array is invalid: want a comma or ] after an element",
 		"[{},]":           "1:{} line 1, element 2: the JSON array is invalid: it has an extra comma",
 		"[{}]\n[{}]":      "1:{} line 2, element 1: there is more text after the JSON array",
-		"[{\"a\":\"x}\n]": `line 1, element 1: the JSON array is invalid: invalid character '\n' in string literal`,
+		"[{\"a\":\"x}\n]": `line 1, element 1: the JSON array is invalid: invalid character '\n' in string`,
 	} {
 		for name, data := range map[string][]byte{
 			"UTF-8": []byte(text), "UTF-8 with a mark": []byte("\ufeff" + text),

@@ -13,9 +13,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"weir/internal/testkit/synctest"
 )
 
 const patience = 2 * time.Minute
@@ -159,31 +158,31 @@ func TestLocations(t *testing.T) {
 		}
 	}
 	for text, want := range map[string]string{
-		"file://" + dir + "/keys.json":            "",
-		"file:" + dir + "/keys.json":              "",
-		"FILE://localhost" + dir + "/keys.json":   "",
-		" file://" + dir + "/keys.json ":          "",
-		"file://" + dir + "/with%20space.json":    "",
-		"file://" + dir + "/verbatim%20.json":     "",
-		"file://" + dir + "/ü.json":               "",
-		"file://" + dir + "/none.json":            "no such file",
-		"file://" + dir:                           "directory",
-		"file:keys.json":                          "absolute path",
-		"file:./keys.json":                        "absolute path",
-		"file://keys.json":                        "absolute path",
-		"file:":                                   "absolute path",
-		"file://":                                 "absolute path",
-		"keys.json":                               "must begin with file:///",
-		"ftp://127.0.0.1/x":                       "must begin with file:///",
-		"":                                        "no URL",
-		" ":                                       "no URL",
-		"://":                                     "missing protocol scheme",
-		"127.0.0.1:1/x":                           "first path segment",
-		"http:":                                   "no host",
-		"http:///keys.json":                       "no host",
-		"http://127.0.0.1:99999/keys.json":        "port",
-		"http://127.0.0.1:port/keys.json":         "port",
-		"http://ada:hush@127.0.0.1:x/keys.json":   "not a URL",
+		"file://" + dir + "/keys.json":          "",
+		"file:" + dir + "/keys.json":            "",
+		"FILE://localhost" + dir + "/keys.json": "",
+		" file://" + dir + "/keys.json ":        "",
+		"file://" + dir + "/with%20space.json":  "",
+		"file://" + dir + "/verbatim%20.json":   "",
+		"file://" + dir + "/ü.json":             "",
+		"file://" + dir + "/none.json":          "no such file",
+		"file://" + dir:                         "directory",
+		"file:keys.json":                        "absolute path",
+		"file:./keys.json":                      "absolute path",
+		"file://keys.json":                      "absolute path",
+		"file:":                                 "absolute path",
+		"file://":                               "absolute path",
+		"keys.json":                             "must begin with file:///",
+		"ftp://127.0.0.1/x":                     "must begin with file:///",
+		"":                                      "no URL",
+		" ":                                     "no URL",
+		"://":                                   "missing protocol scheme",
+		"127.0.0.1:1/x":                         "first path segment",
+		"http:":                                 "no host",
+		"http:///keys.json":                     "no host",
+		"http://127.0.0.1:99999/keys.json":      "port",
+		"http://127.0.0.1:port/keys.json":       "port",
+		"http://ada:hush@127.0.0.1:x/keys.json": "not a URL",
 		"https://ada:hush@127.0.0.1:0/keys.json ": "port",
 	} {
 		keys, err := openKeys(t, t.Output(), "jwks.endpoint.url="+text)

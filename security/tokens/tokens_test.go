@@ -16,9 +16,9 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
-	"weir/internal/testkit/synctest"
 	"weir/security/jaas"
 	"weir/security/securitytest"
 )

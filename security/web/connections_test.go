@@ -7,10 +7,10 @@ import (
 	"net"
 	"net/http"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/internal/sys/budget"
-	"weir/internal/testkit/synctest"
 	"weir/internal/testkit/testwait"
 )
 

@@ -9,10 +9,10 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/internal/report/audit"
-	"weir/internal/testkit/synctest"
 )
 
 // oneUser accepts the password "right", unless it has a failure.

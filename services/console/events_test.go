@@ -5,8 +5,7 @@ import (
 	"os/exec"
 	"strings"
 	"testing"
-
-	"weir/internal/testkit/synctest"
+	"testing/synctest"
 )
 
 func TestStreamsChallengeOnlyCommands(t *testing.T) {
@@ -28,7 +27,7 @@ func TestStreamsChallengeOnlyCommands(t *testing.T) {
 // A page's stream outlasts a restart behind a reverse proxy, and does not repeat a denied request.
 func TestScriptReconnectsUntilDenied(t *testing.T) {
 	if exec.CommandContext(t.Context(), "node", "-e", "Response").Run() != nil {
-		t.Skip("needs Node.js 18 or later")
+		t.Skip("needs Node.js")
 	}
 	script := string(must(static.ReadFile("static/console.js")))
 	script, _, _ = strings.Cut(script, "// refresh loads")

@@ -2,13 +2,13 @@ package console
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"weir/client"
-	"weir/internal/testkit/synctest"
 )
 
 // The list of topics shows the number of groups that read a topic, and the largest lag among them.

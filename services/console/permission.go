@@ -15,8 +15,8 @@ import (
 // permissions has the permission that a user needs for each page, by the pattern of its address. If
 // Kafka derives other permissions from this one, they are not listed.
 var permissions = map[string]string{
-	"POST /create":                                    "Create on the cluster or on the topic",
-	"GET /topics/{topic}":                             "Read on the topic",
+	"POST /create":        "Create on the cluster or on the topic",
+	"GET /topics/{topic}": "Read on the topic",
 	"GET /topics/{topic}/{partition}/{offset}":        "Read on the topic",
 	"GET /topics/{topic}/{partition}/{offset}/{part}": "Read on the topic",
 	"GET /topics/{topic}/file":                        "Read on the topic",

@@ -6,9 +6,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"weir/internal/testkit/synctest"
 )
 
 // A thousand pages are open, and each refreshes itself two seconds after its last answer. All

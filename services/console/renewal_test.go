@@ -12,11 +12,11 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/broker/brokertest"
 	"weir/client"
-	"weir/internal/testkit/synctest"
 	"weir/security/web"
 	"weir/services/console/openid"
 )

@@ -7,12 +7,12 @@ import (
 	"net/http/httptest"
 	"runtime"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"weir/internal/net/httpmemory"
-	"weir/internal/testkit/synctest"
 	"weir/protocol/record"
 )
 

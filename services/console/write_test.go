@@ -3,9 +3,8 @@ package console
 import (
 	"context"
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"weir/internal/testkit/synctest"
 )
 
 func TestWrittenTopicIsNotPolled(t *testing.T) {

@@ -12,10 +12,10 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/broker/brokertest"
-	"weir/internal/testkit/synctest"
 	"weir/security/web"
 	"weir/services/rest/schemas"
 	v3 "weir/services/rest/v3"

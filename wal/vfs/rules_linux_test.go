@@ -3,8 +3,7 @@ package vfs
 import (
 	"os"
 	"testing"
-
-	"weir/internal/testkit/synctest"
+	"testing/synctest"
 )
 
 // WindowsRules refuses what Windows refuses, and allows the rest.

@@ -5,9 +5,8 @@ import (
 	"log/slog"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"weir/internal/testkit/synctest"
 )
 
 // Requests fail immediately while the log is damaged. The damage is logged once, and the partition

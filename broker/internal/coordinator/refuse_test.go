@@ -3,8 +3,7 @@ package coordinator
 import (
 	"errors"
 	"testing"
-
-	"weir/internal/testkit/synctest"
+	"testing/synctest"
 )
 
 func TestRefusedWrite(t *testing.T) {

@@ -2,9 +2,8 @@ package coordinator
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"weir/internal/testkit/synctest"
 )
 
 func TestSends(t *testing.T) {

@@ -7,8 +7,7 @@ import (
 	"fmt"
 	"sync"
 	"testing"
-
-	"weir/internal/testkit/synctest"
+	"testing/synctest"
 )
 
 // toy is a machine that stores words. Its hard state is a list of words with their offsets.

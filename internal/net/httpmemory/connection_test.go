@@ -8,9 +8,8 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"weir/internal/testkit/synctest"
 )
 
 // oneConn is a listener with a single connection.

@@ -4,12 +4,12 @@ import (
 	"io"
 	"net"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/sys/budget"
-	"weir/internal/testkit/synctest"
 )
 
 // A response may exceed the pool. If it stops midway, it keeps the memory only while nobody waits.

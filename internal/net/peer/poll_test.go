@@ -7,12 +7,12 @@ import (
 	"os"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/sys/budget"
-	"weir/internal/testkit/synctest"
 )
 
 // An outdated poll still waits for its response. Times are virtual seconds.

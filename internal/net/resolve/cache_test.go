@@ -9,9 +9,8 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"weir/internal/testkit/synctest"
 )
 
 // server is a DNS server for tests in virtual time. Like the system's resolver, lookup gives up after 10 s.

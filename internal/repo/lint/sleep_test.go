@@ -1,7 +1,6 @@
 package lint
 
 import (
-	"cmp"
 	"fmt"
 	"go/ast"
 	"strings"
@@ -37,7 +36,7 @@ func sleepProblems(t *tree) []string {
 
 // bubbles returns the arguments of synctest.Test in f, whose code runs in a bubble.
 func (f *file) bubbles() []ast.Node {
-	local := cmp.Or(f.imports()["weir/internal/testkit/synctest"], f.imports()["testing/synctest"])
+	local := f.imports()["testing/synctest"]
 	if local == "" {
 		return nil
 	}

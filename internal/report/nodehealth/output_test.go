@@ -5,8 +5,7 @@ import (
 	"io"
 	"strings"
 	"testing"
-
-	"weir/internal/testkit/synctest"
+	"testing/synctest"
 )
 
 func TestOutputOutlastsHungWriter(t *testing.T) {

@@ -11,11 +11,11 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/internal/sys/budget"
 	"weir/internal/sys/buffer"
-	"weir/internal/testkit/synctest"
 )
 
 const mib = 1 << 20

@@ -3,9 +3,8 @@ package slowlock
 import (
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"weir/internal/testkit/synctest"
 )
 
 func TestClockAdvancesWhileOthersWait(t *testing.T) {

@@ -2,9 +2,8 @@ package steady
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"weir/internal/testkit/synctest"
 )
 
 func TestAlign(t *testing.T) {

@@ -5,11 +5,11 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/testkit/synctest"
 	"weir/protocol"
 	"weir/proxy/filter"
 )

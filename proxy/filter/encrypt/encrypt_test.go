@@ -13,11 +13,11 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/sys/buffer"
-	"weir/internal/testkit/synctest"
 	"weir/protocol"
 	"weir/protocol/messageset"
 	"weir/protocol/record"

@@ -106,7 +106,7 @@ func (s *vaultSource) logIn(ctx context.Context, mount string, body map[string]s
 	if s.config.AppRole != nil && r.status == http.StatusBadRequest && why != "" && !isOfSetup {
 		return nil, &retryLater{
 			fmt.Errorf("%w; write a valid secret id to secret-id-file: this one is sent again only "+
-				"after an hour, so that Vault does not lock the AppRole", failed), rejectedSecretPause,
+				"after an hour, so that Vault does not lock the AppRole", failed.error), rejectedSecretPause,
 		}
 	}
 	return nil, failed

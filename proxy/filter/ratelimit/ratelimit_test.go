@@ -5,9 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"testing"
+	"testing/synctest"
 	"time"
 
-	"weir/internal/testkit/synctest"
 	"weir/proxy/filter"
 
 	"github.com/twmb/franz-go/pkg/kmsg"

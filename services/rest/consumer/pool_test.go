@@ -4,9 +4,8 @@ import (
 	"errors"
 	"log/slog"
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"weir/internal/testkit/synctest"
 )
 
 // newTestPool returns a pool whose instances are never used for reading, so that it needs no

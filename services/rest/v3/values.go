@@ -21,7 +21,7 @@ func (v *anyValue) UnmarshalJSON(raw []byte) error {
 		return json.Unmarshal(raw, (*string)(v))
 	}
 	if raw[0] == '{' || raw[0] == '[' {
-		return &json.UnmarshalTypeError{Value: "object or array"}
+		return &json.UnmarshalTypeError{Field: "value", Value: "object or array"}
 	}
 	*v = anyValue(raw)
 	return nil

@@ -7,6 +7,7 @@ import (
 	"net"
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/broker/internal/cluster/rpc"
@@ -14,7 +15,6 @@ import (
 	"weir/controller/raft"
 	"weir/internal/net/resolve"
 	"weir/internal/sys/steady"
-	"weir/internal/testkit/synctest"
 	"weir/protocol"
 )
 

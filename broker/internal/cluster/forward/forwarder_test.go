@@ -4,8 +4,7 @@ import (
 	"net"
 	"sync"
 	"testing"
-
-	"weir/internal/testkit/synctest"
+	"testing/synctest"
 )
 
 // Requests skip closed streams. A probe with the lock held would stop the clock.

@@ -7,12 +7,12 @@ import (
 	"net"
 	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/broker/internal/cluster/rpc"
 	"weir/config"
 	"weir/internal/net/memnet"
-	"weir/internal/testkit/synctest"
 	"weir/membership/stream"
 	"weir/protocol"
 )

@@ -9,10 +9,10 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/internal/net/zookeeper"
-	"weir/internal/testkit/synctest"
 	"weir/internal/testkit/testseed"
 )
 

@@ -8,9 +8,8 @@ import (
 	"net"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"weir/internal/testkit/synctest"
 )
 
 func TestTrafficAndProbes(t *testing.T) {

@@ -5,13 +5,13 @@ import (
 	"log/slog"
 	"net"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/broker/internal/cluster/rpc"
 	"weir/config"
 	"weir/internal/net/resolve"
 	"weir/internal/sys/steady"
-	"weir/internal/testkit/synctest"
 	"weir/protocol"
 )
 

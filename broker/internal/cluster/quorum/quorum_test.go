@@ -10,13 +10,13 @@ import (
 	"os"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/broker/internal/cluster/rpc"
 	"weir/config"
 	"weir/controller"
 	"weir/controller/raft"
-	"weir/internal/testkit/synctest"
 	"weir/internal/testkit/testwait"
 	"weir/protocol"
 )

@@ -3,10 +3,10 @@ package registration
 import (
 	"context"
 	"testing"
+	"testing/synctest"
 
 	"weir/config"
 	"weir/controller"
-	"weir/internal/testkit/synctest"
 )
 
 type hungReplicas struct {

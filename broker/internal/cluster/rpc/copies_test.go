@@ -7,10 +7,10 @@ import (
 	"net"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/config"
-	"weir/internal/testkit/synctest"
 	"weir/membership/stream"
 	"weir/protocol"
 )

@@ -7,12 +7,12 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"weir/broker/internal/remote/source"
 	"weir/config"
 	"weir/controller"
 	"weir/internal/net/peer"
-	"weir/internal/testkit/synctest"
 )
 
 // A broker begins to follow as soon as the setting names a source, although the node publishes the

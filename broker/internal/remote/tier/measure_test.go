@@ -4,11 +4,11 @@ import (
 	"bytes"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"weir/broker/internal/replication/remotelog"
 	"weir/broker/metrics"
 	"weir/controller"
-	"weir/internal/testkit/synctest"
 	"weir/protocol"
 )
 

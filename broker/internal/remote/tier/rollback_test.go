@@ -6,9 +6,9 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"weir/controller"
-	"weir/internal/testkit/synctest"
 	"weir/protocol"
 )
 

@@ -8,12 +8,12 @@ import (
 	"sync/atomic"
 	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/broker/internal/replication/partition"
-	"weir/internal/testkit/synctest"
 	"weir/internal/testkit/testseed"
 	"weir/protocol"
 	"weir/wal"

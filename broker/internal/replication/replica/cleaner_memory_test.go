@@ -2,10 +2,10 @@ package replica
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/internal/sys/budget"
-	"weir/internal/testkit/synctest"
 	"weir/wal"
 )
 

@@ -6,11 +6,11 @@ import (
 	"slices"
 	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/broker/internal/replication/partition"
 	"weir/controller"
-	"weir/internal/testkit/synctest"
 	"weir/protocol"
 	"weir/protocol/record"
 	"weir/wal"

@@ -2,11 +2,11 @@ package replica
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/broker/internal/replication/partition"
 	"weir/controller"
-	"weir/internal/testkit/synctest"
 )
 
 // The timers visit a partition while it has work for them, and not afterwards.
@@ -31,13 +31,13 @@ func TestTimersVisitOnlyPartitionsWithWork(t *testing.T) {
 		for n := range int32(3) {
 			follow(n, 0)
 		}
-		time.Sleep(6 * time.Minute) // synctest's clock: all these timers have run
+		synctest.Sleep(6 * time.Minute) // all these timers have run, also those that are due at its end
 		expect("idle", nil)
 		b.ok(partition.ID{Topic: topic}, 1)
 		expect("after an append", map[taskSet]int{taskLaggards: 1, taskRetention: 1})
 		follow(0, 1)
 		expect("after its replication", map[taskSet]int{taskLaggards: 1, taskRetention: 1, taskHints: 1})
-		time.Sleep(6 * time.Minute) // as above
+		synctest.Sleep(6 * time.Minute)
 		expect("idle with a record that will expire", map[taskSet]int{taskRetention: 1})
 		b.change(&controller.RemoveTopicRecord{TopicID: topic})
 		expect("deleted", nil)

@@ -3,11 +3,11 @@ package replica
 import (
 	"log/slog"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/broker/internal/replication/partition"
 	"weir/internal/report/nodehealth"
-	"weir/internal/testkit/synctest"
 	"weir/protocol"
 	"weir/wal/vfs"
 )

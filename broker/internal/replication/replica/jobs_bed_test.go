@@ -11,6 +11,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/broker/internal/replication/partition"
@@ -18,7 +19,6 @@ import (
 	"weir/broker/internal/replication/remotelog/remotelogtest"
 	"weir/controller"
 	"weir/internal/report/nodehealth"
-	"weir/internal/testkit/synctest"
 	"weir/protocol"
 	"weir/protocol/record"
 	"weir/wal"

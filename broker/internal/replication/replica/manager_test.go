@@ -3,11 +3,11 @@ package replica
 import (
 	"errors"
 	"testing"
+	"testing/synctest"
 
 	"weir/broker/internal/replication/partition"
 	"weir/broker/internal/request/api"
 	"weir/controller"
-	"weir/internal/testkit/synctest"
 	"weir/protocol"
 	"weir/protocol/record"
 	"weir/wal"

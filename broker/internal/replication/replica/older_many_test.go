@@ -4,12 +4,12 @@ import (
 	"context"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/broker/internal/replication/partition"
 	"weir/broker/internal/replication/remotelog"
 	"weir/broker/internal/replication/remotelog/remotelogtest"
-	"weir/internal/testkit/synctest"
 	"weir/protocol"
 )
 

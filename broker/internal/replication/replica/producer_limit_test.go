@@ -3,12 +3,12 @@ package replica
 import (
 	"log/slog"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/broker/internal/replication/partition"
 	"weir/controller"
 	"weir/internal/sys/budget"
-	"weir/internal/testkit/synctest"
 	"weir/protocol"
 	"weir/protocol/record"
 )

@@ -7,13 +7,13 @@ import (
 	"fmt"
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/broker/internal/replication/partition"
 	"weir/broker/internal/replication/remotelog"
 	"weir/broker/internal/replication/remotelog/remotelogtest"
 	"weir/controller"
-	"weir/internal/testkit/synctest"
 	"weir/protocol"
 )
 

@@ -3,10 +3,10 @@ package replica
 import (
 	"bytes"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/broker/internal/replication/partition"
-	"weir/internal/testkit/synctest"
 	"weir/protocol/record"
 )
 

@@ -6,10 +6,10 @@ import (
 	"log/slog"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/broker/internal/replication/partition"
-	"weir/internal/testkit/synctest"
 	"weir/protocol"
 )
 

@@ -4,11 +4,11 @@ import (
 	"fmt"
 	"slices"
 	"testing"
+	"testing/synctest"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/controller"
-	"weir/internal/testkit/synctest"
 	"weir/protocol"
 	"weir/security/acl"
 )

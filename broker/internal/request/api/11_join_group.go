@@ -3,7 +3,7 @@ package api
 import (
 	"bytes"
 	"cmp"
-	"fmt"
+	"uuid"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -51,8 +51,7 @@ func joinGroup(s *Server, c *Call, q *kmsg.JoinGroupRequest) (Response, error) {
 	}
 	who := s.groupClient(c)
 	if q.MemberID == "" {
-		id := s.NewID()
-		who.NewID = fmt.Sprintf("%x-%x-%x-%x-%x", id[:4], id[4:6], id[6:8], id[8:10], id[10:])
+		who.NewID = uuid.UUID(s.NewID()).String()
 	}
 	s.noteMember(c, q.Group, cmp.Or(q.MemberID, who.NewID), true)
 	call := newCoordinatorCall(1)

@@ -3,11 +3,11 @@ package api
 import (
 	"context"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/testkit/synctest"
 	"weir/protocol"
 	"weir/security/acl"
 )

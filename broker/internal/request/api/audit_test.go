@@ -9,13 +9,13 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/report/audit"
 	"weir/internal/report/balance"
-	"weir/internal/testkit/synctest"
 	"weir/protocol"
 	"weir/security/acl"
 )

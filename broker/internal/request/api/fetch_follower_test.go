@@ -2,11 +2,11 @@ package api
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/testkit/synctest"
 	"weir/protocol"
 )
 

@@ -4,13 +4,13 @@ import (
 	"cmp"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/broker/internal/replication/partition"
 	"weir/controller"
-	"weir/internal/testkit/synctest"
 	"weir/protocol"
 	"weir/protocol/record"
 )

@@ -7,6 +7,7 @@ import (
 	"reflect"
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -15,7 +16,6 @@ import (
 	"weir/broker/internal/replication/replica"
 	"weir/config"
 	"weir/controller"
-	"weir/internal/testkit/synctest"
 	"weir/internal/testkit/testenv"
 	"weir/internal/testkit/testseed"
 	"weir/protocol"

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -12,7 +13,6 @@ import (
 	"weir/broker/internal/replication/partition"
 	"weir/broker/internal/request/fetch"
 	"weir/controller"
-	"weir/internal/testkit/synctest"
 	"weir/protocol"
 	"weir/protocol/record"
 )

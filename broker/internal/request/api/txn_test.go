@@ -8,6 +8,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -16,7 +17,6 @@ import (
 	"weir/broker/internal/replication/partition/memlog"
 	"weir/config"
 	"weir/internal/sys/budget"
-	"weir/internal/testkit/synctest"
 	"weir/protocol"
 	"weir/protocol/record"
 	"weir/security/acl"

@@ -2,9 +2,9 @@ package fetch
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
 
-	"weir/internal/testkit/synctest"
 	"weir/protocol"
 )
 

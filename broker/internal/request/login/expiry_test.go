@@ -6,10 +6,10 @@ import (
 	"log/slog"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/config"
-	"weir/internal/testkit/synctest"
 	"weir/security/securitytest"
 )
 

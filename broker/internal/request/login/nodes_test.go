@@ -10,11 +10,11 @@ import (
 	"sync/atomic"
 	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/controller"
 	"weir/internal/sys/syserr"
-	"weir/internal/testkit/synctest"
 )
 
 // As in Kafka, a second controller listener needs no settings of a client. With one mechanism,

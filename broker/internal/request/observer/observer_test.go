@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -13,7 +14,6 @@ import (
 	"weir/controller"
 	"weir/internal/report/findings"
 	"weir/internal/report/grouphistory"
-	"weir/internal/testkit/synctest"
 	"weir/protocol/record"
 )
 

@@ -4,11 +4,11 @@ import (
 	"bytes"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/broker/internal/request/api"
 	"weir/internal/sys/budget"
-	"weir/internal/testkit/synctest"
 )
 
 func TestNodesConnectWhenClientsCannot(t *testing.T) {

@@ -5,13 +5,13 @@ import (
 	"net"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/broker/internal/request/api"
 	"weir/controller"
-	"weir/internal/testkit/synctest"
 )
 
 // limited makes an image with a quota for each entity: "alice" is a user, "alice/c" her client,

@@ -11,6 +11,7 @@ import (
 	"runtime"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -18,7 +19,6 @@ import (
 	"weir/broker/internal/request/api"
 	"weir/broker/metrics"
 	"weir/config"
-	"weir/internal/testkit/synctest"
 	"weir/internal/testkit/testseed"
 	"weir/protocol"
 )

@@ -5,10 +5,10 @@ import (
 	"errors"
 	"math"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/config"
-	"weir/internal/testkit/synctest"
 )
 
 // quotasOf makes the quotas of the listeners A and B from settings of the cluster.

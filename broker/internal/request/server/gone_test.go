@@ -4,12 +4,12 @@ import (
 	"context"
 	"net"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/broker/internal/request/api"
-	"weir/internal/testkit/synctest"
 )
 
 // parked is a handler whose responses each wait for a token, one after the other.

@@ -5,12 +5,12 @@ import (
 	"io"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 	"unsafe"
 
 	"weir/broker/internal/request/api"
 	"weir/controller"
-	"weir/internal/testkit/synctest"
 )
 
 // setBack returns a time as time.Now does after the system clock was set back: its wall clock

@@ -7,10 +7,10 @@ import (
 	"net"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/broker/internal/request/api"
-	"weir/internal/testkit/synctest"
 )
 
 // A client that sends nothing, or a byte now and then, is disconnected after loginTimeout. So

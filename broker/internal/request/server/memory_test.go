@@ -7,6 +7,7 @@ import (
 	"net"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -14,7 +15,6 @@ import (
 	"weir/broker/internal/request/api"
 	"weir/config"
 	"weir/internal/sys/budget"
-	"weir/internal/testkit/synctest"
 )
 
 var smallContainer = budget.Limits{Memory: 128 << 20, Source: "the test", Files: 1024}

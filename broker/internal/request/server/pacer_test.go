@@ -4,12 +4,12 @@ import (
 	"encoding/binary"
 	"io"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/broker/internal/request/api"
-	"weir/internal/testkit/synctest"
 )
 
 // producer is a client that sends records of 100 bytes over one connection, in virtual time.

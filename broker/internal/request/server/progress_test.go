@@ -4,13 +4,13 @@ import (
 	"encoding/binary"
 	"net"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/broker/internal/request/api"
 	"weir/internal/sys/budget"
-	"weir/internal/testkit/synctest"
 )
 
 // pipe adds a connection in memory to a server that has one.

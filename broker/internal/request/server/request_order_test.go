@@ -2,12 +2,12 @@ package server
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/broker/internal/request/api"
-	"weir/internal/testkit/synctest"
 )
 
 func TestRequestWaitsForPendingOne(t *testing.T) {

@@ -5,13 +5,13 @@ import (
 	"context"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/broker/internal/request/api"
 	"weir/internal/sys/budget"
-	"weir/internal/testkit/synctest"
 )
 
 // testPoll is a long poll of 100 kB that no record ends.

@@ -2,11 +2,11 @@ package share
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/broker/internal/replication/partition"
 	"weir/broker/internal/request/share/inflight"
-	"weir/internal/testkit/synctest"
 )
 
 // hookedLog calls functions before a request to the log is handled.

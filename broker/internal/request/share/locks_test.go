@@ -2,10 +2,10 @@ package share
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/broker/internal/request/share/inflight"
-	"weir/internal/testkit/synctest"
 	"weir/protocol"
 )
 

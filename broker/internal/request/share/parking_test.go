@@ -4,11 +4,11 @@ import (
 	"fmt"
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/broker/internal/replication/partition"
 	"weir/broker/internal/request/share/inflight"
-	"weir/internal/testkit/synctest"
 	"weir/protocol"
 )
 

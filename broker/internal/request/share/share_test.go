@@ -5,13 +5,13 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	coordinator "weir/broker/internal/coordinator/share"
 	"weir/broker/internal/replication/partition"
 	"weir/broker/internal/request/share/inflight"
 	"weir/internal/sys/budget"
-	"weir/internal/testkit/synctest"
 	"weir/protocol"
 	"weir/protocol/record"
 )

@@ -3,9 +3,9 @@ package share
 import (
 	"math/rand/v2"
 	"testing"
+	"testing/synctest"
 
 	"weir/broker/internal/replication/partition"
-	"weir/internal/testkit/synctest"
 	"weir/internal/testkit/testseed"
 	"weir/protocol"
 )

@@ -17,6 +17,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -24,7 +25,6 @@ import (
 	"weir/broker"
 	"weir/config"
 	"weir/internal/net/memnet"
-	"weir/internal/testkit/synctest"
 	"weir/internal/testkit/testenv"
 	"weir/internal/testkit/testseed"
 	"weir/protocol/record"

@@ -6,12 +6,12 @@ import (
 	"log/slog"
 	"math/rand/v2"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/config"
 	"weir/controller"
 	"weir/controller/raft"
-	"weir/internal/testkit/synctest"
 	"weir/internal/testkit/testenv"
 	"weir/internal/testkit/testseed"
 )

@@ -7,10 +7,10 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"testing/synctest"
 	"time"
 
 	"weir/internal/sys/budget"
-	"weir/internal/testkit/synctest"
 )
 
 // BaselineWithin is how long an idle cluster may keep what it no longer needs. Brokers close idle

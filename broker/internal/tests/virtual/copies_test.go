@@ -10,11 +10,11 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/broker/internal/tests/testdisk"
 	"weir/internal/net/memnet"
-	"weir/internal/testkit/synctest"
 )
 
 // cloneHosts returns a cluster on other hosts of the same network, with snapshots of the nodes' disks. Its

@@ -2,9 +2,9 @@ package virtual
 
 import (
 	"path/filepath"
+	"testing/synctest"
 
 	"weir/broker/internal/tests/testdisk"
-	"weir/internal/testkit/synctest"
 )
 
 // Wipe gives a stopped node an empty disk.

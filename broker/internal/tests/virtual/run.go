@@ -8,9 +8,9 @@ import (
 	"runtime/debug"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
-	"weir/internal/testkit/synctest"
 	"weir/internal/testkit/testseed"
 	"weir/internal/testkit/testwait"
 )

@@ -10,10 +10,10 @@ import (
 	"strings"
 	"testing"
 	"testing/fstest"
+	"testing/synctest"
 	"time"
 
 	"weir/config"
-	"weir/internal/testkit/synctest"
 	"weir/internal/testkit/testenv"
 )
 

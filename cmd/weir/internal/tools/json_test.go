@@ -12,7 +12,7 @@ func TestMistypedJSON(t *testing.T) {
 	plan := filepath.Join(t.TempDir(), "plan.json")
 	for text, want := range map[string]string{
 		`{"version":"1","partitions":[]}`:                                          "The field `version` has a value of the wrong type: string",
-		`{"partitions":[{"topic":"t","partition":1.5,"offset":1,"replicas":[1]}]}`: "The field `partitions.partition` has a value of the wrong type: number",
+		`{"partitions":[{"topic":"t","partition":1.5,"offset":1,"replicas":[1]}]}`: "The field `partitions.0.partition` has a value of the wrong type: number",
 		`[]`: "The JSON text must be an object, and is of the type array",
 	} {
 		if err := os.WriteFile(plan, []byte(text), 0o600); err != nil {

@@ -2,7 +2,6 @@ package tools
 
 import (
 	"context"
-	"crypto/rand"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -12,6 +11,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"uuid"
 
 	"weir/client"
 	"weir/cmd/weir/internal/container"
@@ -109,10 +109,7 @@ func (t *storageTool) act() error {
 // randomID returns an id that does not begin with a hyphen, so that it can be an argument.
 func randomID() protocol.UUID {
 	for {
-		var id protocol.UUID
-		_, _ = rand.Read(id[:]) // never fails
-		id[6], id[8] = id[6]&0x0f|0x40, id[8]&0x3f|0x80
-		if !strings.HasPrefix(id.String(), "-") {
+		if id := protocol.UUID(uuid.NewV4()); !strings.HasPrefix(id.String(), "-") {
 			return id
 		}
 	}

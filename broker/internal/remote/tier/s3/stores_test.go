@@ -13,6 +13,7 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
@@ -20,7 +21,6 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 
 	"weir/broker/internal/remote/tier"
-	"weir/internal/testkit/synctest"
 )
 
 // storeOf starts a store whose responses come from answer, and returns a bucket in it.

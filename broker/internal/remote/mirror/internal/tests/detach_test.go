@@ -2,13 +2,13 @@ package tests_test
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"weir/broker/brokertest"
 	"weir/config"
-	"weir/internal/testkit/synctest"
 )
 
 // Polls of the source in quick succession must not take the gap between two records for the end.

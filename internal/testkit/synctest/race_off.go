@@ -1,5 +1,0 @@
-//go:build !race
-
-package synctest
-
-func useOneThread() (restore func()) { return func() {} }
