@@ -6,11 +6,12 @@ import (
 	"weir/compat-tests/internal/packages"
 )
 
-// The libraries for Node.js and Python. Python's needs the others for snappy and lz4.
+// The libraries for Node.js and Python. Python's need the others for snappy and lz4, and pykafka imports
+// pkg_resources, which later releases of setuptools lack.
 var (
 	nodePackages   = []string{"kafka-node@5.0.0", "no-kafka@3.4.3"}
 	pythonPackages = []string{packages.KafkaPython2, "pykafka==2.8.0", "python-snappy==0.7.3", "lz4",
-		"xxhash"}
+		"xxhash", "setuptools==80.9.0"}
 )
 
 // client is a client under test.
