@@ -1,9 +1,6 @@
 import java.io.*;
 import java.lang.reflect.Proxy;
 import java.nio.charset.StandardCharsets;
-import java.security.Permission;
-import java.security.Policy;
-import java.security.ProtectionDomain;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collections;
@@ -20,7 +17,7 @@ import java.util.function.IntConsumer;
  * For each tool, this program prints a line with the exit code, the size of the output and the size
  * of the error output, and then the bytes of both. compat-tests/tools starts it with kafka.sh tool.
  *
- * Some tools call System.exit. Since Java 18 nothing can stop them: then the exit code is -1, and
+ * Some tools call System.exit. Nothing can stop them: then the exit code is -1, and
  * that of the JVM is the tool's.
  */
 public class Tools {
@@ -64,23 +61,6 @@ public class Tools {
             }));
     }
 
-    /** Does the same for System.exit, which argparse4j calls. */
-    @SuppressWarnings("removal")
-    static void onSystemExit(IntConsumer procedure) {
-        try {
-            Policy.setPolicy(new Policy() { // JMX asks it
-                @Override public boolean implies(ProtectionDomain domain, Permission any) { return true; }
-            });
-            System.setSecurityManager(new SecurityManager() {
-                @Override public void checkPermission(Permission any) { }
-
-                @Override public void checkExit(int status) { procedure.accept(status); }
-            });
-        } catch (UnsupportedOperationException e) {
-            // a newer Java
-        }
-    }
-
     static void runHooks() throws InterruptedException {
         for (Runnable hook : hooks) {
             var thread = new Thread(hook);
@@ -107,7 +87,6 @@ public class Tools {
         };
         replace("setExitProcedure", "Procedure", a -> exit.accept((Integer) a[0]));
         replace("setShutdownHookAdder", "ShutdownHookAdder", a -> hooks.add((Runnable) a[1]));
-        onSystemExit(exit);
         String last = command[command.length - 1];
         boolean hasInput = last.startsWith("<");
         System.setIn(hasInput ? new FileInputStream(last.substring(1)) : InputStream.nullInputStream());
