@@ -3,6 +3,7 @@ package controller
 import (
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -183,7 +184,7 @@ func (w *topicCreation) checkConfigs(
 	t *kmsg.CreateTopicsRequestTopic,
 ) (map[string]string, outcome) {
 	set := map[string]string{}
-	null := ""
+	var null []string
 	for _, s := range t.Configs {
 		if o := checkLength(s.Value); o.failed() {
 			return nil, o
@@ -195,14 +196,11 @@ func (w *topicCreation) checkConfigs(
 			set[s.Name] = *s.Value
 			continue
 		}
-		if null != "" {
-			null += ","
-		}
-		null += s.Name
+		null = append(null, s.Name)
 	}
-	if null != "" {
+	if len(null) > 0 {
 		return nil, outcome{
-			protocol.InvalidConfig, "Null value not supported for topic configs: " + null,
+			protocol.InvalidConfig, "Null value not supported for topic configs: " + strings.Join(null, ","),
 		}
 	}
 	if len(set) == 0 {

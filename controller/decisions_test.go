@@ -79,6 +79,7 @@ func TestCreateTopics(t *testing.T) {
 		{twice, protocol.InvalidReplicaAssignment, "Found multiple manual partition assignments for partition 0"},
 		{factor, protocol.InvalidRequest, "A manual partition assignment was specified, but replication factor was not set to -1."},
 		{with(topic("p0", 1, 1), "retention.ms", "null"), protocol.InvalidConfig, "Null value not supported for topic configs: retention.ms"},
+		{with(topic("p0", 1, 1), "", "null"), protocol.InvalidConfig, "Null value not supported for topic configs: "},
 		{with(topic("p0", 1, 1), "foo", "1"), protocol.InvalidConfig, "Unknown topic config name: foo"},
 		{with(topic("p0", 0, 2), "retention.ms", "abc"), protocol.InvalidConfig, "Invalid value abc for configuration retention.ms: Not a number of type LONG"},
 		{with(topic("p0", 1, 1), "retention.ms", "abc", "zoo", "1"), protocol.InvalidConfig, "Unknown topic config name: zoo"},
