@@ -68,6 +68,9 @@ func (i *Instance) Read(ctx context.Context, l Limits, visit func(*kgo.Record) e
 		return ctx.Err()
 	}
 	s.advance(taken)
+	if len(taken) == 0 {
+		return s.checkStopped()
+	}
 	return nil
 }
 

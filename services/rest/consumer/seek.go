@@ -96,6 +96,11 @@ func (i *Instance) seek(to map[Partition]int64) {
 
 // moveClient makes the Kafka client fetch from these positions.
 func (s *session) moveClient(to map[Partition]int64) {
+	s.mu.Lock()
+	for p := range to {
+		delete(s.tooLarge, p)
+	}
+	s.mu.Unlock()
 	if s.chosen == nil {
 		offsets := map[string]map[int32]kgo.EpochOffset{}
 		for p, at := range to {

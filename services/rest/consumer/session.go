@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"sync"
 	"time"
@@ -22,6 +23,11 @@ const (
 	pollRecords = 500
 	// commitEvery is the auto.commit.interval.ms of Kafka's consumer.
 	commitEvery = 5 * time.Second
+	// A partition whose batch has found no memory waits for a backoff, and then for the fetch of idle partitions. With
+	// the Kafka client's defaults, each can take five seconds. The retries last as long as with those, half a minute.
+	fetchWait    = 500 * time.Millisecond
+	retryBackoff = 250 * time.Millisecond
+	retries      = 120
 )
 
 // session is the connection of an instance to the cluster.
@@ -38,6 +44,8 @@ type session struct {
 	unread []*kgo.Record       // fetched, and not yet given to the client
 	dirty  bool                // next has changed since the last commit
 	last   time.Time           // when offsets were last committed automatically
+	// The Kafka client reports such a batch only once, and then stops reading its partition until it is moved.
+	tooLarge map[Partition]*kgo.ErrDecompressTooLarge
 }
 
 // open connects the instance to the cluster, unless it is connected already.
@@ -52,6 +60,7 @@ func (i *Instance) open(ctx context.Context) (err error) {
 		Instance:  i,
 		connected: make(chan struct{}),
 		next:      map[Partition]int64{},
+		tooLarge:  map[Partition]*kgo.ErrDecompressTooLarge{},
 		last:      time.Now(),
 	}
 	memory := httpmemory.FromContext(ctx).Unpacked()
@@ -59,6 +68,9 @@ func (i *Instance) open(ctx context.Context) (err error) {
 	options := append(slices.Clone(i.pool.Client),
 		kgo.ClientID(i.key.Name),
 		kgo.AllowAutoTopicCreation(), // as in Kafka's consumer
+		kgo.FetchMaxWait(fetchWait),
+		kgo.RetryBackoffFn(func(int) time.Duration { return retryBackoff }),
+		kgo.RequestRetries(retries),
 		kgo.FetchMaxBytes(prefetch),
 		kgo.FetchMaxPartitionBytes(prefetch),
 		kgo.WithDecompressor(unpacker{memory}),
@@ -156,6 +168,7 @@ func (s *session) lose(lost map[string][]int32) {
 	for topic, numbers := range lost {
 		for _, n := range numbers {
 			delete(s.next, Partition{topic, n})
+			delete(s.tooLarge, Partition{topic, n})
 		}
 	}
 	s.unread = slices.DeleteFunc(s.unread, func(r *kgo.Record) bool {
@@ -189,6 +202,12 @@ func (s *session) poll(ctx context.Context) error {
 			s.unread = append(s.unread, r)
 		}
 	}
+	fetches.EachError(func(topic string, number int32, err error) {
+		_, assigned := s.next[Partition{topic, number}]
+		if large, ok := errors.AsType[*kgo.ErrDecompressTooLarge](err); ok && assigned {
+			s.tooLarge[Partition{topic, number}] = large
+		}
+	})
 	s.mu.Unlock()
 	if len(records) > 0 {
 		return nil
@@ -196,11 +215,20 @@ func (s *session) poll(ctx context.Context) error {
 	for _, e := range fetches.Errors() {
 		var refused *kerr.Error
 		var missing *NoOffsetError
-		var large *kgo.ErrDecompressTooLarge
-		if errors.As(e.Err, &refused) && !refused.Retriable || errors.As(e.Err, &missing) ||
-			errors.As(e.Err, &large) {
+		if errors.As(e.Err, &refused) && !refused.Retriable || errors.As(e.Err, &missing) {
 			return e.Err
 		}
+	}
+	return nil
+}
+
+// checkStopped returns an error if a partition has stopped at a batch that is too large.
+func (s *session) checkStopped() error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, b := range s.tooLarge {
+		return fmt.Errorf("cannot read offset %d of %s-%d, because its batch does not fit into memory when decompressed: "+
+			"raise the proxy's memory limit, or seek to offset %d", b.Offset, b.Topic, b.Partition, b.NextOffset)
 	}
 	return nil
 }

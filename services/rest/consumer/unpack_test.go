@@ -3,14 +3,19 @@ package consumer
 import (
 	"encoding/binary"
 	"errors"
+	"fmt"
 	"net/http"
 	"net/http/httptest"
 	"runtime"
+	"slices"
+	"strings"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"weir/internal/net/httpmemory"
+	"weir/internal/testkit/testwait"
 	"weir/protocol/record"
 )
 
@@ -75,5 +80,47 @@ func TestUnpackWithinMemory(t *testing.T) {
 	}
 	if _, err := (unpacker{}).Decompress(large, kgo.CodecGzip); err != nil {
 		t.Errorf("without a limit: %v", err)
+	}
+}
+
+// Every read reports a batch that can never be unpacked, until the client seeks past it.
+func TestTooLargeBatchAfterRecords(t *testing.T) {
+	p := startPool(t, 2)
+	producer, err := kgo.NewClient(append(slices.Clone(p.Client), kgo.ProducerBatchMaxBytes(64<<20),
+		kgo.ProducerBatchCompression(kgo.ZstdCompression()))...)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer producer.Close()
+	for _, value := range [][]byte{make([]byte, 60<<20), []byte("3")} {
+		if err := producer.ProduceSync(t.Context(), &kgo.Record{Topic: "orders", Value: value}).FirstErr(); err != nil {
+			t.Fatal(err)
+		}
+	}
+	i := subscribe(t, p, "a", Settings{Reset: ResetEarliest})
+	httpmemory.New(64<<20).Serve(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+		if got, err := read(r.Context(), i, Limits{MinBytes: 1, MaxBytes: 100}); err != nil || len(got) != 2 {
+			t.Fatalf("got the records %v, %v, want two", got, err)
+		}
+	})).ServeHTTP(nil, httptest.NewRequest("GET", "/", nil))
+	isReported := func() bool {
+		err := i.Read(t.Context(), Limits{Wait: 10 * time.Millisecond}, func(*kgo.Record) error { return errors.New("a record") })
+		return strings.HasSuffix(fmt.Sprint(err), "seek to offset 3")
+	}
+	seek := func(offset int64) {
+		if err := i.Seek(t.Context(), map[Partition]int64{{"orders", 0}: offset}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	testwait.Condition(t, "a read fails", isReported)
+	if !isReported() {
+		t.Error("the next read does not report the batch")
+	}
+	seek(2)
+	testwait.Condition(t, "a read fails after a seek to the batch", isReported)
+	seek(3)
+	mustRead(t, i, Limits{MaxBytes: 100}, "3")
+	if isReported() {
+		t.Error("a read still reports the batch")
 	}
 }
