@@ -16,3 +16,10 @@ func TestMistypedFields(t *testing.T) {
 		}
 	}
 }
+
+func TestInvalidBase64InHeader(t *testing.T) {
+	err := parse([]byte(`{"value":"x","headerList":[{"name":"a","valueBase64":"!!"}]}`), &kgo.Record{})
+	if want := "headerList.0.valueBase64: want a string in Base64"; err == nil || err.Error() != want {
+		t.Errorf("got the error %v, want %s", err, want)
+	}
+}

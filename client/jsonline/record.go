@@ -3,6 +3,8 @@ package jsonline
 import (
 	"bytes"
 	"encoding/json"
+	"encoding/json/jsontext"
+	jsonv2 "encoding/json/v2"
 	"slices"
 	"strconv"
 	"time"
@@ -158,9 +160,11 @@ func appendMessage(out []byte, r *kgo.Record, m message, key, value json.RawMess
 	if simple {
 		m.HeaderList = nil
 	}
-	var b bytes.Buffer
-	encoder := json.NewEncoder(&b)
-	encoder.SetEscapeHTML(false)
-	err := encoder.Encode(m)
-	return append(out, b.Bytes()...), err
+	b := bytes.NewBuffer(out)
+	if err := jsonv2.MarshalWrite(b, &m, lineOptions); err != nil {
+		return out, err
+	}
+	return append(b.Bytes(), '\n'), nil
 }
+
+var lineOptions = jsonv2.JoinOptions(json.DefaultOptionsV1(), jsontext.EscapeForHTML(false))

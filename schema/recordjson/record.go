@@ -151,6 +151,8 @@ func Decode(text []byte, to any) error {
 func explain(err error) error {
 	mistyped, ok := errors.AsType[*json.UnmarshalTypeError](err)
 	switch {
+	case ok && mistyped.Type == reflect.TypeFor[[]byte]():
+		return fmt.Errorf("%s: want a string in Base64", mistyped.Field)
 	case ok && mistyped.Field != "":
 		return fmt.Errorf("%s: want %s, not a JSON %s", mistyped.Field, jsonKind(mistyped.Type.Kind()), mistyped.Value)
 	case ok:
