@@ -2,12 +2,13 @@ package config
 
 import (
 	"math"
-	"regexp"
 	"strconv"
 	"strings"
+
+	"weir/internal/text/lazyregexp"
 )
 
-var amountPattern = regexp.MustCompile(`^(\d+(?:\.\d+)?)([a-z]+)$`)
+var amountPattern = lazyregexp.New(`^(\d+(?:\.\d+)?)([a-z]+)$`)
 
 var byteUnits = map[string]float64{
 	"b": 1, "kb": 1e3, "mb": 1e6, "gb": 1e9, "tb": 1e12,
@@ -19,7 +20,7 @@ var byteUnits = map[string]float64{
 // for the broker to check.
 func ParseAmount(name, value string) string {
 	text := strings.ReplaceAll(value, " ", "")
-	if m := amountPattern.FindStringSubmatch(strings.ToLower(text)); m != nil {
+	if m := amountPattern().FindStringSubmatch(strings.ToLower(text)); m != nil {
 		n, _ := strconv.ParseFloat(m[1], 64) // matches the pattern
 		if bytes := math.Round(n * byteUnits[m[2]]); byteUnits[m[2]] > 0 && countsBytes(name) && bytes < 1<<63 {
 			return strconv.FormatInt(int64(bytes), 10)

@@ -1,11 +1,12 @@
 package proxy
 
 import (
-	"regexp"
 	"strconv"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"weir/internal/text/lazyregexp"
 )
 
 // Before version 2.10, librdkafka takes brokers with the same address for one broker, which has the id that it
@@ -15,8 +16,8 @@ import (
 
 var (
 	// Bindings append librdkafka's version to their own, as in 2.8.0-rdkafka-2.8.0 or v2.4.0-librdkafka-v2.3.0.
-	appendedVersion = regexp.MustCompile(`rdkafka-v?(\d{1,4})\.(\d{1,4})\.`)
-	leadingVersion  = regexp.MustCompile(`^v?(\d{1,4})\.(\d{1,4})\.`)
+	appendedVersion = lazyregexp.New(`rdkafka-v?(\d{1,4})\.(\d{1,4})\.`)
+	leadingVersion  = lazyregexp.New(`^v?(\d{1,4})\.(\d{1,4})\.`)
 )
 
 // needsOneBroker reports whether a client is librdkafka, in any binding, and may be older than 2.10. Its default
@@ -24,11 +25,11 @@ var (
 func needsOneBroker(q *kmsg.ApiVersionsRequest, clientID string) bool {
 	name, text := strings.ToLower(q.ClientSoftwareName), strings.ToLower(q.ClientSoftwareVersion)
 	var version []string
-	switch appended := appendedVersion.FindAllStringSubmatch(text, -1); {
+	switch appended := appendedVersion().FindAllStringSubmatch(text, -1); {
 	case len(appended) > 0:
 		version = appended[len(appended)-1]
 	case name == "librdkafka", name == "confluent-kafka-go", name == "confluent-kafka-dotnet": // they report librdkafka's
-		version = leadingVersion.FindStringSubmatch(text)
+		version = leadingVersion().FindStringSubmatch(text)
 	case !strings.Contains(name+" "+text, "rdkafka") && !strings.HasPrefix(name, "confluent-kafka") && clientID != "rdkafka":
 		return false
 	}

@@ -1,15 +1,14 @@
 package metrics
 
 import (
-	"slices"
 	"strconv"
 )
 
 // kafkaFamilies has the metrics with Kafka's names: those that Prometheus' JMX exporter gives to
 // Kafka's metrics, and those of kafka_exporter. They make dashboards for Kafka work with Weir.
 // Kafka's documentation explains them.
-var kafkaFamilies = slices.Concat(kafkaTopics, kafkaRemote, kafkaRequests, kafkaReplicas, kafkaController,
-	kafkaExporter, kafkaProcess)
+var kafkaFamilies = [][]Family{kafkaTopics, kafkaRemote, kafkaRequests, kafkaReplicas, kafkaController,
+	kafkaExporter, kafkaProcess}
 
 // perTopicAndTotal writes a counter for each topic, and the sum of all topics without a label.
 func perTopicAndTotal(counter int) func(p *page, s *Snapshot) {

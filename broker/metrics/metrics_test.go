@@ -207,7 +207,7 @@ func TestRecentLatencies(t *testing.T) {
 }
 
 func all() []Family {
-	own, kafka := weirFamilies, kafkaFamilies
+	own, kafka := slices.Concat(weirFamilies...), slices.Concat(kafkaFamilies...)
 	return slices.Concat(own, kafka)
 }
 
@@ -282,7 +282,7 @@ func TestDocs(t *testing.T) {
 		t.Fatalf("%s has no line %q", docs, docsMark)
 	}
 	want := head + docsMark
-	own, kafka := weirFamilies, kafkaFamilies
+	own, kafka := slices.Concat(weirFamilies...), slices.Concat(kafkaFamilies...)
 	for _, part := range []struct {
 		head     string
 		families []Family

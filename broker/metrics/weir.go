@@ -1,7 +1,6 @@
 package metrics
 
 import (
-	"slices"
 	"strconv"
 )
 
@@ -11,7 +10,7 @@ var requestLimits = []float64{128, 256, 512, 1 << 10, 1 << 11, 1 << 12, 1 << 13,
 	1 << 16, 1 << 17, 1 << 18, 1 << 19, 1 << 20, 1 << 22, 1 << 24}
 
 // weirFamilies are Weir's metrics. Names end with the unit, as Prometheus recommends.
-var weirFamilies = slices.Concat([]Family{
+var weirFamilies = [][]Family{{
 	{"weir_info", "gauge", "cluster, node",
 		"Always 1. The labels are the ids of the cluster and of the node.",
 		func(p *page, s *Snapshot) {
@@ -96,7 +95,7 @@ var weirFamilies = slices.Concat([]Family{
 			}
 		}},
 }, memoryFamilies, budgetFamilies, weirHealth, weirTopics, weirPartitions, weirRepairs, weirCluster, weirLostData,
-	weirGroups, weirFindings, weirClients)
+	weirGroups, weirFindings, weirClients}
 
 func spanCount(count func(n *Spans) int64) func(p *page, s *Snapshot) {
 	return func(p *page, s *Snapshot) {

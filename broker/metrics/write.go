@@ -28,7 +28,7 @@ func (f *Family) hasPartitions() bool {
 func Write(w io.Writer, s *Snapshot) error {
 	s.prepare()
 	p := &page{out: w}
-	for _, list := range [...][]Family{weirFamilies, kafkaFamilies} {
+	for _, list := range slices.Concat(weirFamilies, kafkaFamilies) {
 		for i := range list {
 			if s.OmitPartitions && list[i].hasPartitions() {
 				continue

@@ -25,7 +25,7 @@ import (
 
 // Programs that make the parts of a release.
 const (
-	nfpm      = "github.com/goreleaser/nfpm/v2/cmd/nfpm@v2.49.2"
+	nfpm      = "github.com/goreleaser/nfpm/v2/cmd/nfpm@v2.48.0"
 	cyclonedx = "github.com/CycloneDX/cyclonedx-gomod/cmd/cyclonedx-gomod@v1.10.0"
 )
 

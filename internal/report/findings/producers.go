@@ -2,8 +2,9 @@ package findings
 
 import (
 	"fmt"
-	"regexp"
 	"time"
+
+	"weir/internal/text/lazyregexp"
 )
 
 // A client that creates manyProducers within Times.Window, with fewer than FewRecords each, is a
@@ -33,7 +34,7 @@ type newProducer struct {
 }
 
 // counters matches what libraries add to a client id to make it unique, as in producer-17.
-var counters = regexp.MustCompile(`[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}|[0-9]+`)
+var counters = lazyregexp.New(`[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}|[0-9]+`)
 
 // NoteProducerUse adds up the records of a producer on all brokers.
 func (r *Rules) NoteProducerUse(now time.Time, u ProducerUse) {
@@ -43,7 +44,7 @@ func (r *Rules) NoteProducerUse(now time.Time, u ProducerUse) {
 	}
 	if !ok {
 		p = &newProducer{family: u.Client, clientID: u.Client.ID, topic: u.Topic, first: now}
-		p.family.ID = counters.ReplaceAllLiteralString(u.Client.ID, "*")
+		p.family.ID = counters().ReplaceAllLiteralString(u.Client.ID, "*")
 	}
 	p.records, p.atLeast = p.records+u.Records, max(p.atLeast, u.AtLeast)
 	p.last, p.isClosed = now, u.IsClosed
