@@ -40,7 +40,13 @@ func (i *Instance) Read(ctx context.Context, l Limits, visit func(*kgo.Record) e
 	for {
 		r := s.nextUnread()
 		if r == nil {
-			if waiting.Err() != nil || l.MinBytes >= 0 && size > l.MinBytes || len(taken) > 0 && memory.IsShort() {
+			// Nothing more is fetched, or the records of other partitions could hide this error forever.
+			stopped := s.checkStopped()
+			if stopped != nil && len(taken) == 0 {
+				return stopped
+			}
+			hasEnough := l.MinBytes >= 0 && size > l.MinBytes || len(taken) > 0 && memory.IsShort()
+			if stopped != nil || waiting.Err() != nil || hasEnough {
 				break
 			}
 			if err := s.poll(waiting); err != nil && len(taken) == 0 {
@@ -68,9 +74,6 @@ func (i *Instance) Read(ctx context.Context, l Limits, visit func(*kgo.Record) e
 		return ctx.Err()
 	}
 	s.advance(taken)
-	if len(taken) == 0 {
-		return s.checkStopped()
-	}
 	return nil
 }
 

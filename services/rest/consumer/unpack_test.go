@@ -97,7 +97,13 @@ func TestTooLargeBatchAfterRecords(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+	if _, err := p.Admin.CreateTopic(t.Context(), 1, 1, nil, "other"); err != nil {
+		t.Fatal(err)
+	}
 	i := subscribe(t, p, "a", Settings{Reset: ResetEarliest})
+	if err := i.Subscribe(t.Context(), []string{"orders", "other"}); err != nil {
+		t.Fatal(err)
+	}
 	httpmemory.New(64<<20).Serve(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 		if got, err := read(r.Context(), i, Limits{MinBytes: 1, MaxBytes: 100}); err != nil || len(got) != 2 {
 			t.Fatalf("got the records %v, %v, want two", got, err)
@@ -113,9 +119,14 @@ func TestTooLargeBatchAfterRecords(t *testing.T) {
 		}
 	}
 	testwait.Condition(t, "a read fails", isReported)
-	if !isReported() {
-		t.Error("the next read does not report the batch")
+	if err := producer.ProduceSync(t.Context(), &kgo.Record{Topic: "other", Value: []byte("3")}).FirstErr(); err != nil {
+		t.Fatal(err)
 	}
+	if got, err := read(t.Context(), i, Limits{MaxBytes: 100}); err == nil {
+		t.Errorf("the records %v of another topic hide the batch", got)
+	}
+	seek(3)
+	mustRead(t, i, Limits{MinBytes: 1, MaxBytes: 100}, "3", "3")
 	seek(2)
 	testwait.Condition(t, "a read fails after a seek to the batch", isReported)
 	seek(3)
