@@ -27,7 +27,7 @@ func TestStreamsChallengeOnlyCommands(t *testing.T) {
 // A page's stream outlasts a restart behind a reverse proxy, and does not repeat a denied request.
 func TestScriptReconnectsUntilDenied(t *testing.T) {
 	if exec.CommandContext(t.Context(), "node", "-e", "Response").Run() != nil {
-		t.Skip("needs Node.js")
+		t.Skip("needs Node.js to run the script; make test requires only Go")
 	}
 	script := string(must(static.ReadFile("static/console.js")))
 	script, _, _ = strings.Cut(script, "// refresh loads")
