@@ -10,11 +10,11 @@ import { checkConfig, checkOptions } from "./options";
 import { Process } from "./process";
 import { findProgram } from "./program";
 import { dataField, encode, fromControl, fromRest, headerList } from "./records";
-import type { Data, Encoded, FullRecord, Query, Record, RecordOptions, Written } from "./records";
+import type { Data, Encoded, FullRecord, NewRecord, Query, Record, RecordOptions, WriteOptions, Written } from "./records";
 import { RestProxy } from "./rest";
 
 export { quickConsumerConfig, quickLibrdkafkaConsumerConfig } from "./quick";
-export type { Data, FullRecord, Query, Record, RecordOptions, Written };
+export type { Data, FullRecord, NewRecord, Query, Record, RecordOptions, WriteOptions, Written };
 export type { Fault, FaultOptions, Finding, Group, GroupDescription, WaitOptions };
 
 /** The line of JSON that `weir broker --ephemeral` prints. */
@@ -60,7 +60,7 @@ export interface StartOptions {
   emulate?: string;
   /** The number of brokers, which form a cluster. */
   nodes?: number;
-  /** The broker's settings, such as `{ "num.partitions": 3 }`. */
+  /** The broker's configs, such as `{ "num.partitions": 3 }`. An unknown one fails the start. */
   settings?: { [name: string]: string | number | boolean };
   /** More arguments for `weir broker`. */
   args?: string[];
@@ -73,6 +73,9 @@ export interface StartOptions {
   /** Passes the variables KAFKA_*, WEIR_* and CLUSTER_ID to the broker, which reads configs from them. */
   inheritEnv?: boolean;
 }
+
+const recordTypes = { key: "any", headers: "Object or Array", partition: "Number", timestamp: "Number" } as const;
+const writeTypes = { partitioner: "String", readable: "Boolean" } as const;
 
 /** A Kafka broker for tests. */
 export class Weir {
@@ -111,7 +114,7 @@ export class Weir {
     checkOptions("start()", options, {
       fixtures: "String", emulate: "String", nodes: "Number", settings: "Object", args: "Array", program: "String",
       timeout: "Number", secure: "String", inheritEnv: "Boolean",
-    });
+    }, { rejectUnknown: true });
     const args = ["broker", "--ephemeral"];
     if (options.fixtures !== undefined) {
       args.push("--fixtures", options.fixtures);
@@ -190,27 +193,44 @@ export class Weir {
 
   /** Writes a record, and returns its partition and offset. */
   async produce(topic: string, value: Data, options: RecordOptions = {}): Promise<Written> {
-    const { key, partition, timestamp, partitioner, readable } = checkOptions("produce()", options, {
-      key: "any", headers: "Object or Array", partition: "Number", timestamp: "Number", partitioner: "String",
-      readable: "Boolean",
+    checkOptions("produce()", options, { ...recordTypes, ...writeTypes });
+    const [written] = await this.#write(topic, [{ ...options, value }], options);
+    return written as Written;
+  }
+
+  /** Writes records in one request, and returns their partitions and offsets in the same order. */
+  async produceMany(topic: string, records: Iterable<NewRecord>, options: WriteOptions = {}): Promise<Written[]> {
+    const all = Array.from(records, (record, index) => {
+      if (!Object.hasOwn(Object(record) as object, "value")) {
+        throw new TypeError(`produceMany() cannot write record ${index}: it has no value. Use { key, value }, with null for a tombstone`);
+      }
+      return checkOptions("a record of produceMany()", record, { ...recordTypes, value: "any" });
     });
+    return this.#write(topic, all, checkOptions("produceMany()", options, writeTypes));
+  }
+
+  async #write(topic: string, all: NewRecord[], { partitioner, readable }: WriteOptions): Promise<Written[]> {
+    if (all.length === 0) {
+      return [];
+    }
     const form = readable ? "readable" : undefined;
     if (!this.#api) {
-      return this.#rest({ timestamp, partitioner, readable: form }).produce(topic, value, options);
+      const timestamp = all.find((record) => record.timestamp !== undefined)?.timestamp;
+      return this.#rest({ timestamp, partitioner, readable: form }).produce(topic, all);
     }
-    const record = {
-      ...dataField("key", key, readable),
-      ...dataField("value", value, readable),
-      headerList: headerList(options).map(([name, data]) => ({ name, valueBase64: encode(data) })),
-      partition,
-      timestamp,
-    };
-    const fields = { topic, records: [record], partitioner, form };
-    const { records, warnings = [] } = await this.#api.call<{ records: [Written]; warnings?: string[] }>("records/write", fields);
-    for (const text of warnings) {
+    const records = all.map((record) => ({
+      ...dataField("key", record.key, readable),
+      ...dataField("value", record.value, readable),
+      headerList: headerList(record).map(([name, data]) => ({ name, valueBase64: encode(data) })),
+      partition: record.partition,
+      timestamp: record.timestamp,
+    }));
+    const fields = { topic, records, partitioner, form };
+    const result = await this.#api.call<{ records: Written[]; warnings?: string[] }>("records/write", fields);
+    for (const text of result.warnings ?? []) {
       console.warn(`weir-testing: ${text}`);
     }
-    return records[0];
+    return result.records;
   }
 
   /**

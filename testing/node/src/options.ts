@@ -20,7 +20,7 @@ export function checkConfig(name: string, value: unknown): void {
 }
 
 /** Warns about unknown options and wrong types, which no compiler reports in JavaScript. */
-export function checkOptions<T extends object>(call: string, options: T, types: Types<T>): T {
+export function checkOptions<T extends object>(call: string, options: T, types: Types<T>, { rejectUnknown = false } = {}): T {
   const known = new Map<string, Type>(Object.entries(types));
   const names = [...known.keys()].join(", ");
   if (typeOf(options) !== "Object") {
@@ -30,7 +30,11 @@ export function checkOptions<T extends object>(call: string, options: T, types: 
   for (const [name, value] of Object.entries(options) as [string, unknown][]) {
     const type = known.get(name);
     if (!type) {
-      warn(call, `has no option ${name}: use ${names}`);
+      const text = `has no option ${name}: use ${names}`;
+      if (rejectUnknown) {
+        throw new TypeError(`${call} ${text}`);
+      }
+      warn(call, text);
     } else if (value !== undefined && value !== null && type !== "any" && !type.split(" or ").includes(typeOf(value))) {
       warn(call, `needs the type ${type} for ${name}, not ${typeOf(value)}`);
     }

@@ -134,15 +134,21 @@ export class Process {
   }
 }
 
+/** Each test can start a broker, and would repeat this notice. */
+let lastNotice = "";
+
 /** Leaves out the variables that are meant for the application or the developer's own broker. */
 function environment(log: string[]): NodeJS.ProcessEnv {
-  const isDropped = (name: string) => /^(KAFKA_|WEIR_(?!(BINARY|ADDRESSES|KEEP_FAILED)$)|CLUSTER_ID$)/.test(name);
+  const isDropped = (name: string) => /^(KAFKA_|WEIR_(?!(BINARY|ADDRESSES|KEEP_FAILED|TEST_TIMING)$)|CLUSTER_ID$)/.test(name);
   const dropped = Object.keys(process.env).filter(isDropped).sort();
   if (dropped.length > 0) {
     const notice =
       `weir-testing: the broker does not get the variables ${dropped.join(", ")}; to pass them, use ` +
       "the option inheritEnv";
-    console.warn(notice);
+    if (notice !== lastNotice) {
+      console.warn(notice);
+    }
+    lastNotice = notice;
     log.push(notice);
   }
   return Object.fromEntries(Object.entries(process.env).filter(([name]) => !isDropped(name)));

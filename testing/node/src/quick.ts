@@ -4,14 +4,13 @@ export function quickConsumerConfig(): { heartbeatInterval: number; maxWaitTimeI
 }
 
 /**
- * Returns the configs that shorten the timers of a librdkafka consumer, such as Confluent's, to 100 ms. Quicker
- * commits leave fewer records to redeliver after a crash.
+ * Returns the configs that shorten the heartbeat and metadata timers of a librdkafka consumer to 100 ms. They keep the
+ * commit interval: by default, librdkafka would commit a record while its handler still works.
  *
  * @param groupProtocol the consumer's `group.protocol`, which the result does not set
  */
 export function quickLibrdkafkaConsumerConfig(groupProtocol = "classic"): { [name: string]: number } {
   return {
-    "auto.commit.interval.ms": 100,
     "topic.metadata.refresh.interval.ms": 100,
     "metadata.max.age.ms": 900_000, // the default, which would shrink with the refresh interval
     ...(groupProtocol.toLowerCase() === "classic" && { "heartbeat.interval.ms": 100 }), // the others reject it

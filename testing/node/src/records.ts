@@ -38,6 +38,14 @@ export interface RecordOptions {
   readable?: boolean;
 }
 
+/** The options that apply to all records of a call. */
+export type WriteOptions = Pick<RecordOptions, "partitioner" | "readable">;
+
+/** A record for `produceMany`. */
+export interface NewRecord extends Omit<RecordOptions, keyof WriteOptions> {
+  value: Data;
+}
+
 /** Where a record was written. */
 export interface Written {
   partition: number;

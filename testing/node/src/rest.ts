@@ -2,7 +2,7 @@ import { randomUUID } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
 import { maxTimeout } from "./control";
 import { send } from "./http";
-import { type Data, decode, encode, headerList, type Record, type RecordOptions, type Written } from "./records";
+import { type Data, decode, encode, headerList, type NewRecord, type Record, type Written } from "./records";
 
 const consumerType = { type: "application/vnd.kafka.v2+json" };
 const binaryType = { accept: "application/vnd.kafka.binary.v2+json" };
@@ -19,20 +19,21 @@ export class RestProxy {
     await send("POST", `${await this.#clusterUrl()}/topics`, body);
   }
 
-  async produce(topic: string, value: Data, options: RecordOptions): Promise<Written> {
+  async produce(topic: string, records: NewRecord[]): Promise<Written[]> {
     const url = `${await this.#clusterUrl()}/topics/${encodeURIComponent(topic)}/records`;
-    const answer = await send("POST", url, {
-      key: field(options.key),
-      value: field(value),
-      headers: headerList(options).map(([name, data]) => ({ name, value: encode(data) })),
-      partition_id: options.partition,
+    const body = records.map((record) => ({
+      key: field(record.key),
+      value: field(record.value),
+      headers: headerList(record).map(([name, data]) => ({ name, value: encode(data) })),
+      partition_id: record.partition,
+    }));
+    const results = (await send("POST", url, body, { lines: true })) as Produced[];
+    return results.map(({ error_code: code, message, partition_id: partition, offset }) => {
+      if (code !== 200) {
+        throw new Error(`${topic}: ${message ?? code}`);
+      }
+      return { partition, offset };
     });
-    const { error_code: code, message } = answer as { error_code: number; message?: string };
-    if (code !== 200) {
-      throw new Error(`${topic}: ${message ?? code}`);
-    }
-    const { partition_id: partition, offset } = answer as { partition_id: number; offset: number };
-    return { partition, offset };
   }
 
   /** Reads a topic until it has enough records. If count is not 0, it need not exist yet. */
@@ -98,6 +99,13 @@ export class RestProxy {
     }
     return `${this.url}/v3/clusters/${this.#cluster}`;
   }
+}
+
+interface Produced {
+  error_code: number;
+  message?: string;
+  partition_id: number;
+  offset: number;
 }
 
 interface Fetched {

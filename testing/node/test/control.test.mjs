@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
+import { randomBytes } from "node:crypto";
 import { EventEmitter, on } from "node:events";
 import { mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -215,6 +216,22 @@ test("without a control_url, the REST proxy is used", { timeout }, async (t) => 
   t.mock.method(Date, "now", () => 0);
   await assert.rejects(old.records("missing", { count: 1, timeout: 1 }), /0 records instead of 1/);
 });
+
+for (const [name, addresses] of [["control API", {}], ["REST proxy", { control_url: undefined }]]) {
+  test(`produceMany writes in order through the ${name}`, async () => {
+    const kafka = Weir.connect({ ...weir.addresses, ...addresses });
+    const topic = await kafka.createTopic(undefined, { partitions: 2, config: { "max.message.bytes": 50_000 } });
+    const records = Array.from({ length: 100 }, (_, n) => ({ key: `${n}`, value: { n }, headers: { a: "b" }, partition: 1 - (n % 2) }));
+    const written = await kafka.produceMany(topic, records);
+    assert.deepEqual(written, records.map(({ partition }, n) => ({ partition, offset: Math.floor(n / 2) })));
+    const last = (await weir.records(topic, { partition: 0 })).at(-1);
+    assert.equal(`${last.key} ${last.value} ${last.headers}`, '99 {"n":99} a,b');
+
+    assert.deepEqual(await kafka.produceMany(topic, []), []);
+    await assert.rejects(kafka.produceMany(topic, [{ value: null }, "tea"]), /record 1: it has no value/);
+    await assert.rejects(kafka.produceMany(topic, [{ value: "tea" }, { value: randomBytes(60_000) }]), /large/i);
+  });
+}
 
 test("the variables of the application are dropped", async (t) => {
   const warn = t.mock.method(console, "warn", () => {});

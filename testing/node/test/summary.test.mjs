@@ -34,3 +34,16 @@ for (const [name, command] of Object.entries(runners)) {
     assert.ok((await globalThis.fetch(/console is at (\S+)/.exec(output)[1])).ok);
   });
 }
+
+// In each, a test passes and then one fails, and both start and stop a broker of their own.
+for (const [name, command, want] of [
+  ["node:test without a setup file", "--test test/each/node.mjs", ["value milk", "value tea"]],
+  ["node:test", "--import weir-testing/node-test --test test/each/node.mjs", ["value tea"]],
+  ["Vitest", "node_modules/vitest/vitest.mjs run --root test/each vitest.test --testTimeout=120000", ["value tea"]],
+  ["Jest", `${runners.Jest.replace("summary", "each")} --setupFilesAfterEnv ./dist/jest.js`, ["value tea"]],
+]) {
+  test(`${name} prints the summary of a failed test's own broker`, () => {
+    const { stdout, stderr } = spawnSync(process.execPath, command.split(" "), { cwd, env, encoding: "utf8" });
+    assert.deepEqual((stdout + stderr).match(/value (milk|tea)/g), want, stdout + stderr);
+  });
+}
