@@ -51,6 +51,7 @@ func (b *Broker) Log() string {
 
 // Close stops the broker and removes its data, if this process has started it.
 func (b *Broker) Close() error {
+	transport.CloseIdleConnections()
 	if b.stop == nil {
 		return nil
 	}
@@ -71,13 +72,17 @@ func (b *Broker) Call(operation string, timeout time.Duration, fields, result an
 	return post(url, timeout+time.Minute, fields, result)
 }
 
+// transport ignores HTTP_PROXY. It gives up an idle connection before the broker does, because a request that
+// meets a closed one is not repeated. Idle connections have goroutines, which a leak check would find, so they are
+// closed when a test ends.
+var transport = &http.Transport{IdleConnTimeout: time.Minute}
+
 func post(url string, timeout time.Duration, fields, result any) error {
 	body, err := json.Marshal(fields)
 	if err != nil {
 		return err
 	}
-	// This transport ignores HTTP_PROXY, and leaves no goroutines for a leak check to find.
-	client := http.Client{Timeout: timeout, Transport: &http.Transport{DisableKeepAlives: true}}
+	client := http.Client{Timeout: timeout, Transport: transport}
 	resp, err := client.Post(url, "application/json", bytes.NewReader(body))
 	if err != nil {
 		return err

@@ -44,6 +44,7 @@ func (b *Broker) Use(t testing.TB) *Kafka {
 
 func (b *Broker) use(t testing.TB, position int) *Kafka {
 	k := &Kafka{Broker: b, Timeout: 30 * time.Second, t: t, logStart: position}
+	t.Cleanup(transport.CloseIdleConnections)
 	t.Cleanup(k.showFailure)
 	return k
 }
@@ -121,9 +122,13 @@ type Written struct {
 	Offset    int64
 }
 
-// Produce writes records. Plain text for a topic with a schema logs a warning.
+// Produce writes records in one request, and returns their positions in the same order. Plain text for a topic
+// with a schema logs a warning.
 func (k *Kafka) Produce(topic string, records ...NewRecord) []Written {
 	k.t.Helper()
+	if len(records) == 0 {
+		return nil
+	}
 	var all []Fields
 	request := Fields{"topic": topic}
 	for _, r := range records {

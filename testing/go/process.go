@@ -8,6 +8,7 @@ import (
 	"io"
 	"os"
 	"os/exec"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -19,12 +20,15 @@ const (
 	maxLogBytes  = 1 << 20
 )
 
+// ownVariables are meant for tests, so the broker always gets them.
+var ownVariables = []string{"WEIR_ADDRESSES", "WEIR_BINARY", "WEIR_KEEP_FAILED", "WEIR_TEST_TIMING"}
+
 // Options configure a broker. The zero value starts one node with the default configs.
 type Options struct {
 	Fixtures   string            // a directory with topics and records
 	Emulate    string            // the Kafka release to emulate, such as "2.8"
 	Nodes      int               // the number of brokers
-	Settings   map[string]string // broker configs
+	Settings   map[string]string // broker configs; an unknown one fails the start
 	Secure     string            // "sasl", "tls" or "both"
 	Args       []string          // more arguments for weir broker
 	Binary     string            // by default WEIR_BINARY, or else weir in the PATH
@@ -55,7 +59,7 @@ func (o Options) command(log io.Writer) *exec.Cmd {
 	for _, variable := range os.Environ() {
 		name, _, _ := strings.Cut(variable, "=")
 		isConfig := strings.HasPrefix(name, "KAFKA_") || strings.HasPrefix(name, "WEIR_") || name == "CLUSTER_ID"
-		if !isConfig || o.InheritEnv || name == "WEIR_BINARY" || name == "WEIR_ADDRESSES" || name == "WEIR_KEEP_FAILED" {
+		if !isConfig || o.InheritEnv || slices.Contains(ownVariables, name) {
 			cmd.Env = append(cmd.Env, variable)
 		} else {
 			_, _ = fmt.Fprintf(log, "weirtest: the broker does not get the variable %s; to pass it, set InheritEnv\n", name)

@@ -16,14 +16,13 @@ var quickTimers = []struct {
 	path      string
 	keepsZero bool // zero turns the timer off, instead of selecting a default
 }{
-	// sarama
+	// sarama, which commits only the offsets that the application has marked
 	{"Consumer.Group.Heartbeat.Interval", true},
 	{"Consumer.Offsets.AutoCommit.Interval", true},
 	{"Metadata.RefreshFrequency", true},
 	{"Producer.Flush.Frequency", true},
-	// kafka-go
+	// kafka-go. CommitInterval is missing, because ReadMessage queues its commit before the handler runs.
 	{"BatchTimeout", false},
-	{"CommitInterval", true},
 	{"HeartbeatInterval", false},
 	{"MetadataTTL", false},
 	{"PartitionWatchInterval", false},
@@ -31,7 +30,8 @@ var quickTimers = []struct {
 
 // Quick shortens the timers in sarama's Config, or in kafka-go's ReaderConfig, Writer or Transport, to at
 // most [QuickInterval], and returns its argument. It panics for a type without such timers. Quicker commits
-// leave fewer records to redeliver after a crash.
+// leave fewer records to redeliver after a crash. It keeps kafka-go's CommitInterval, which could otherwise commit
+// a record while its handler still works.
 func Quick[T any](config *T) *T {
 	isKnown := false
 	for _, timer := range quickTimers {

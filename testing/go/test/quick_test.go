@@ -7,6 +7,7 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"sync"
 	"testing"
 	"time"
 
@@ -20,59 +21,92 @@ import (
 // The clients begin with timers that outlast the waits, so only the quick ones end them.
 const slowHeartbeat, slowSession = 20 * time.Second, time.Minute
 
-// checkTimers runs a member of the group billing until it has sent three heartbeats and caught up.
-func checkTimers(t *testing.T, kafka *weirtest.Kafka, consume func(context.Context)) {
-	t.Helper()
+// run calls consume in a loop, until the result is called.
+func run(t *testing.T, consume func(context.Context)) (stop func()) {
 	ctx, cancel := context.WithCancel(t.Context())
-	done := make(chan struct{})
-	go func() {
-		defer close(done)
+	var running sync.WaitGroup
+	running.Go(func() {
 		for ctx.Err() == nil {
 			consume(ctx)
 		}
-	}()
-	defer func() {
+	})
+	return func() {
 		cancel()
-		<-done
-	}()
-	heartbeats := kafka.Inject(weirtest.Fault{Keys: []string{"Heartbeat"}, Count: true})
-	heartbeats.Wait(3)
-	heartbeats.Remove()
+		running.Wait()
+	}
+}
+
+// slowHandler works on a record until it is released.
+type slowHandler struct{ entered, released chan struct{} }
+
+func newSlowHandler() slowHandler { return slowHandler{make(chan struct{}, 1), make(chan struct{})} }
+
+func (h slowHandler) handle(ctx context.Context) {
+	h.entered <- struct{}{}
+	select {
+	case <-h.released:
+	case <-ctx.Done():
+	}
+}
+
+// check gives the group billing a record. It requires quick heartbeats but no commit while the handler works, and
+// then releases the handler.
+func (h slowHandler) check(t *testing.T, kafka *weirtest.Kafka) {
+	t.Helper()
 	kafka.WaitPositions("billing")
 	kafka.Produce("orders", weirtest.NewRecord{})
-	kafka.WaitCaughtUp("billing")
+	select {
+	case <-h.entered:
+	case <-time.After(kafka.Timeout):
+		t.Fatal("the handler has got no record")
+	}
+	// A quick commit timer would fire as often as the heartbeat's.
+	heartbeats := kafka.Inject(weirtest.Fault{Keys: []string{"Heartbeat"}, Count: true})
+	heartbeats.Wait(4)
+	heartbeats.Remove()
+	var group struct{ Partitions []struct{ Committed int64 } }
+	kafka.Do("groups/describe", weirtest.Fields{"group": "billing"}, &group)
+	if len(group.Partitions) != 1 || group.Partitions[0].Committed > 0 {
+		t.Errorf("got %+v while the handler works, want one partition without a commit", group.Partitions)
+	}
+	close(h.released)
 }
 
 func TestQuickFranzGo(t *testing.T) {
-	kafka := use(t)
+	kafka, handler := use(t), newSlowHandler()
 	client, err := kgo.NewClient(kgo.SeedBrokers(kafka.Addrs()...), kgo.ConsumerGroup("billing"), kgo.ConsumeTopics("orders"),
 		kgo.AutoCommitInterval(weirtest.QuickInterval), kgo.HeartbeatInterval(weirtest.QuickInterval),
 		kgo.MetadataMinAge(weirtest.QuickInterval))
 	must(t, err)
 	defer client.Close()
-	checkTimers(t, kafka, func(ctx context.Context) { client.PollFetches(ctx) })
+	defer run(t, func(ctx context.Context) {
+		client.PollFetches(ctx).EachRecord(func(*kgo.Record) { handler.handle(ctx) })
+	})()
+	handler.check(t, kafka)
+	kafka.WaitCaughtUp("billing")
 }
 
-type marker struct{}
+func (slowHandler) Setup(sarama.ConsumerGroupSession) error   { return nil }
+func (slowHandler) Cleanup(sarama.ConsumerGroupSession) error { return nil }
 
-func (marker) Setup(sarama.ConsumerGroupSession) error   { return nil }
-func (marker) Cleanup(sarama.ConsumerGroupSession) error { return nil }
-
-func (marker) ConsumeClaim(session sarama.ConsumerGroupSession, claim sarama.ConsumerGroupClaim) error {
+func (h slowHandler) ConsumeClaim(session sarama.ConsumerGroupSession, claim sarama.ConsumerGroupClaim) error {
 	for message := range claim.Messages() {
+		h.handle(session.Context())
 		session.MarkMessage(message, "")
 	}
 	return nil
 }
 
 func TestQuickSarama(t *testing.T) {
-	kafka, config := use(t), sarama.NewConfig()
+	kafka, handler, config := use(t), newSlowHandler(), sarama.NewConfig()
 	config.Consumer.Group.Heartbeat.Interval, config.Consumer.Group.Session.Timeout = slowHeartbeat, slowSession
 	config.Consumer.Offsets.AutoCommit.Interval = time.Hour
 	group, err := sarama.NewConsumerGroup(kafka.Addrs(), "billing", weirtest.Quick(config))
 	must(t, err)
 	defer group.Close()
-	checkTimers(t, kafka, func(ctx context.Context) { _ = group.Consume(ctx, []string{"orders"}, marker{}) })
+	defer run(t, func(ctx context.Context) { _ = group.Consume(ctx, []string{"orders"}, handler) })()
+	handler.check(t, kafka)
+	kafka.WaitCaughtUp("billing")
 
 	if config.Metadata.RefreshFrequency != weirtest.QuickInterval || config.Producer.Flush.Frequency != 0 {
 		t.Errorf("got %+v and %+v", config.Metadata, config.Producer.Flush)
@@ -80,11 +114,20 @@ func TestQuickSarama(t *testing.T) {
 }
 
 func TestQuickKafkaGo(t *testing.T) {
-	kafka := use(t)
+	kafka, handler := use(t), newSlowHandler()
 	reader := kafkago.NewReader(*weirtest.Quick(&kafkago.ReaderConfig{Brokers: kafka.Addrs(), GroupID: "billing",
 		Topic: "orders", HeartbeatInterval: slowHeartbeat, SessionTimeout: slowSession, CommitInterval: time.Hour}))
 	defer reader.Close()
-	checkTimers(t, kafka, func(ctx context.Context) { _, _ = reader.ReadMessage(ctx) })
+	stop := run(t, func(ctx context.Context) {
+		if _, err := reader.ReadMessage(ctx); err == nil {
+			handler.handle(ctx)
+		}
+	})
+	defer stop()
+	handler.check(t, kafka)
+	stop()
+	must(t, reader.Close()) // commits
+	kafka.WaitCaughtUp("billing")
 
 	transport := weirtest.Quick(&kafkago.Transport{})
 	defer transport.CloseIdleConnections()

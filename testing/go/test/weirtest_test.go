@@ -4,13 +4,16 @@ import (
 	"encoding/json"
 	"fmt"
 	"log"
+	"net"
 	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"reflect"
 	"runtime"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -147,7 +150,7 @@ func TestFailureShowsFindings(t *testing.T) {
 
 func TestFailureShowsOneSummary(t *testing.T) {
 	output := outputOf(t, func(failing testing.TB) {
-		kafka := weirtest.Start(failing, weirtest.Options{Settings: map[string]string{"typo": "1"}})
+		kafka := weirtest.Start(failing, weirtest.Options{Args: []string{"--override", "typo=1"}})
 		defer kafka.Reset()
 		kafka.Produce("orders", weirtest.NewRecord{Value: []byte("tea")})
 		failing.Fatalf("on purpose")
@@ -185,9 +188,71 @@ func TestLaunchErrors(t *testing.T) {
 		"WEIR_BINARY":     {Binary: filepath.Join(os.TempDir(), "absent", "weir")},
 		"another program": {Binary: "echo"},
 		"num.partitions":  {Settings: map[string]string{"num.partitions": "many"}},
+
+		"did you mean num.partitions?": {Settings: map[string]string{"num.partitons": "3"}},
 	} {
 		_, err := weirtest.Launch(options)
 		wantText(t, err, want)
+	}
+}
+
+func TestTimingReachesTheBroker(t *testing.T) {
+	t.Setenv("WEIR_TEST_TIMING", "slow")
+	_, err := weirtest.Launch(weirtest.Options{})
+	wantText(t, err, "test.timing", "slow")
+	if strings.Contains(fmt.Sprint(err), "does not get the variable WEIR_TEST_TIMING") {
+		t.Errorf("got %v", err)
+	}
+}
+
+func TestProduceMany(t *testing.T) {
+	kafka := use(t)
+	kafka.CreateTopic(weirtest.Topic{Name: "drinks", Partitions: 2})
+	first, second := weirtest.NewRecord{Partition: new(int32(0))}, weirtest.NewRecord{Partition: new(int32(1))}
+	wantText(t, kafka.Produce("drinks", second, first, second), "[{1 0} {0 0} {1 1}]")
+	wantText(t, kafka.Produce("drinks"), "[]")
+}
+
+func TestConnectionIsReusedUntilTheTestEnds(t *testing.T) {
+	var connections, requests atomic.Int32
+	closed := make(chan struct{}, 10)
+	server := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		requests.Add(1)
+		switch r.URL.Path {
+		case "/rejected":
+			http.Error(w, "no", http.StatusConflict)
+		case "/lost":
+			panic(http.ErrAbortHandler)
+		default:
+			fmt.Fprint(w, `{"records": []}`)
+		}
+	}))
+	server.Config.ConnState = func(_ net.Conn, state http.ConnState) {
+		if state == http.StateNew {
+			connections.Add(1)
+		}
+		if state == http.StateClosed {
+			closed <- struct{}{}
+		}
+	}
+	server.Start()
+	defer server.Close()
+
+	t.Run("test", func(t *testing.T) {
+		kafka := (&weirtest.Broker{ControlURL: server.URL}).Use(t)
+		kafka.Clean("orders") // ignores the response
+		wantText(t, kafka.Call("rejected", time.Minute, nil, nil), "409")
+		kafka.Produce("orders", weirtest.NewRecord{}, weirtest.NewRecord{})
+		wantText(t, kafka.Call("lost", time.Minute, nil, nil), "/lost")
+		wantText(t, []int32{connections.Load(), requests.Load()}, "[1 4]")
+		kafka.Clean("orders")
+	})
+	for range connections.Load() {
+		select {
+		case <-closed:
+		case <-time.After(30 * time.Second):
+			t.Fatal("a connection has outlived its test")
+		}
 	}
 }
 
@@ -224,13 +289,13 @@ func TestReadableRecords(t *testing.T) {
 	wantText(t, fmt.Sprintf("%s %x %s", r.Key, r.Value[5:], r.ReadableValue), `a 0e {"order_id":7}`)
 }
 
-func TestMisspelledConfigWarns(t *testing.T) {
+func TestToleratedConfigWarns(t *testing.T) {
 	file, err := os.Create(filepath.Join(t.TempDir(), "stderr"))
 	must(t, err)
 	defer file.Close()
 	defer func(stderr *os.File) { os.Stderr = stderr }(os.Stderr)
 	os.Stderr = file
-	b, err := weirtest.Launch(weirtest.Options{Settings: map[string]string{"num.partitons": "3"}})
+	b, err := weirtest.Launch(weirtest.Options{Args: []string{"--override", "num.partitons=3"}})
 	must(t, err)
 	must(t, b.Close())
 	text, err := os.ReadFile(file.Name())
