@@ -37,7 +37,7 @@ impl Weir {
     ///
     /// The broker must have a control API.
     pub fn brokers(&self) -> Result<Vec<Broker>> {
-        list(&self.control("brokers")?.call("brokers/list", &json!({}))?, "brokers", |b| {
+        list(&self.control("brokers()")?.call("brokers/list", &json!({}))?, "brokers", |b| {
             let (address, state) = (text(b, "address")?, text(b, "state")?);
             Ok(Broker { id: number(b, "broker")?, address, state })
         })
@@ -50,7 +50,7 @@ impl Weir {
     /// The broker must exist.
     pub fn stop_broker(&self, id: impl Into<Option<i32>>, how: Shutdown) -> Result<()> {
         let fields = json!({"broker": id.into(), "crash": how == Shutdown::Crash});
-        self.control("stop_broker")?.call("brokers/stop", &fields).map(drop)
+        self.control("stop_broker()")?.call("brokers/stop", &fields).map(drop)
     }
 
     /// Starts a stopped broker or [`ALL_BROKERS`], with the same ports and data.
@@ -59,7 +59,9 @@ impl Weir {
     ///
     /// The broker must exist.
     pub fn start_broker(&self, id: impl Into<Option<i32>>) -> Result<()> {
-        self.control("start_broker")?.call("brokers/start", &json!({"broker": id.into()})).map(drop)
+        self.control("start_broker()")?
+            .call("brokers/start", &json!({"broker": id.into()}))
+            .map(drop)
     }
 
     /// Stops and starts a broker or [`ALL_BROKERS`].
@@ -69,7 +71,7 @@ impl Weir {
     /// The broker must exist.
     pub fn restart_broker(&self, id: impl Into<Option<i32>>, how: Shutdown) -> Result<()> {
         let fields = json!({"broker": id.into(), "crash": how == Shutdown::Crash});
-        self.control("restart_broker")?.call("brokers/restart", &fields).map(drop)
+        self.control("restart_broker()")?.call("brokers/restart", &fields).map(drop)
     }
 
     /// Makes a broker the leader of a partition, and returns its id. `None` chooses another running
@@ -85,7 +87,7 @@ impl Weir {
         broker: impl Into<Option<i32>>,
     ) -> Result<i32> {
         let fields = json!({"topic": topic, "partition": partition, "broker": broker.into()});
-        number(&self.control("move_leader")?.call("leaders/move", &fields)?, "broker")
+        number(&self.control("move_leader()")?.call("leaders/move", &fields)?, "broker")
     }
 
     /// Fences a transactional producer as a new instance would, and aborts its open transaction.
@@ -95,6 +97,6 @@ impl Weir {
     /// The transactional id must exist.
     pub fn fence_producer(&self, transactional_id: &str) -> Result<()> {
         let fields = json!({"transactional_id": transactional_id});
-        self.control("fence_producer")?.call("producers/fence", &fields).map(drop)
+        self.control("fence_producer()")?.call("producers/fence", &fields).map(drop)
     }
 }

@@ -5,8 +5,9 @@ use std::time::Duration;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD as BASE64;
 use serde_json::Value;
+use ureq::http::Request;
 
-use crate::{Error, Result, rest};
+use crate::{Error, Result, http};
 
 pub const TIMEOUT: Duration = Duration::from_secs(30);
 const MAX_TIMEOUT: Duration = Duration::from_millis(i32::MAX as u64);
@@ -23,13 +24,14 @@ impl Control {
         let timeout = timeout.clamp(Duration::from_millis(1), MAX_TIMEOUT);
         let url = format!("{}/{operation}?timeout_ms={}", self.0, timeout.as_millis());
         // The broker has to time out first, because its error says what it saw.
-        rest::send_within(minreq::post(url).with_body(fields.to_string()), timeout + rest::TIMEOUT)
-            .map_err(|mut error| {
+        http::send(Request::post(url), &fields.to_string(), timeout + http::TIMEOUT).map_err(
+            |mut error| {
                 if error.0.contains("unknown field") {
                     error.0 += "; the weir binary may be older than this package";
                 }
                 error
-            })
+            },
+        )
     }
 }
 

@@ -247,7 +247,7 @@ impl Weir {
     ///
     /// The broker rejects unknown request types and errors, and lists the valid ones.
     pub fn fault(&self, spec: &FaultSpec) -> Result<Fault> {
-        let control = self.control("fault")?;
+        let control = self.control("fault()")?;
         let id = number(&control.call("faults/add", &spec.fields)?, "id")?;
         let (removed, last) = Default::default();
         let fault = Arc::new(Injected { control, id, optional: spec.optional, removed, last });
@@ -263,7 +263,7 @@ impl Weir {
     ///
     /// The broker must have a control API.
     pub fn faults(&self) -> Result<Vec<String>> {
-        let response = self.control("faults")?.call("faults/list", &json!({}))?;
+        let response = self.control("faults()")?.call("faults/list", &json!({}))?;
         list(&response, "faults", |fault| text(fault, "description"))
     }
 }

@@ -3,9 +3,10 @@
 use std::time::Duration;
 
 use serde_json::json;
+use ureq::http::Request;
 
 use crate::control::{list, text};
-use crate::{Result, Weir, rest};
+use crate::{Result, Weir, http};
 
 /// A mistake of a client that the broker has seen.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -34,7 +35,7 @@ impl Weir {
     ///
     /// The broker must have a control API with findings.
     pub fn findings(&self) -> Result<Vec<Finding>> {
-        let response = self.control("findings")?.call("findings/list", &json!({}))?;
+        let response = self.control("findings()")?.call("findings/list", &json!({}))?;
         for gap in response["gaps"].as_array().into_iter().flatten().filter_map(|g| g.as_str()) {
             eprintln!("weir-testing: findings may be missing from {gap}");
         }
@@ -55,8 +56,8 @@ impl Weir {
 /// Returns the summary with a heading. It waits only briefly, and ignores errors: the broker may be
 /// stopped or frozen.
 pub fn summary(control_url: &str) -> Option<String> {
-    let request = minreq::post(format!("{control_url}/summary/get?timeout_ms=2000"));
-    let response = rest::send_within(request.with_body("{}"), Duration::from_secs(3)).ok()?;
+    let request = Request::post(format!("{control_url}/summary/get?timeout_ms=2000"));
+    let response = http::send(request, "{}", Duration::from_secs(3)).ok()?;
     let text = text(&response, "text").ok().filter(|text| !text.is_empty())?;
     Some(format!("summary of the Kafka broker:\n{text}"))
 }

@@ -133,7 +133,7 @@ impl Group<'_> {
 
     fn call(&self, operation: &str, mut fields: Value) -> Result<Value> {
         fields["group"] = self.id.as_str().into();
-        self.weir.control("group")?.wait(operation, &fields, self.timeout)
+        self.weir.control("group()")?.wait(operation, &fields, self.timeout)
     }
 }
 

@@ -7,6 +7,7 @@ mod control;
 mod fault;
 mod findings;
 mod group;
+mod http;
 mod log;
 mod process;
 mod quick;
@@ -32,6 +33,7 @@ pub use quick::quick_consumer_config;
 pub use records::{FullRecord, NewRecord, NewTopic, Query, Written};
 pub use rest::Record;
 use serde_json::Value;
+use ureq::http::Request;
 
 /// A broker did not start, or refused a request.
 #[derive(Debug)]
@@ -176,9 +178,6 @@ impl Weir {
     ///
     /// The broker can refuse the record, for example because it is too large.
     pub fn produce(&self, topic: &str, key: Option<&[u8]>, value: Option<&[u8]>) -> Result<()> {
-        if self.control_url().is_none() {
-            return rest::produce(self.rest()?, topic, key, value);
-        }
         let mut record = NewRecord::to(topic);
         if let Some(key) = key {
             record = record.key(key);
@@ -229,10 +228,10 @@ impl Weir {
         Ok(self.records_with(query)?.into_iter().map(Record::from).collect())
     }
 
-    fn control(&self, method: &str) -> Result<Control> {
+    fn control(&self, feature: &str) -> Result<Control> {
         self.control_url().map(|url| Control(url.to_owned())).ok_or_else(|| {
             Error(format!(
-                "{method}() needs the control API, and this broker has no control_url: use a newer \
+                "{feature} needs the control API, and this broker has no control_url: use a newer \
                  weir, or add control_url to WEIR_ADDRESSES"
             ))
         })
@@ -271,7 +270,7 @@ impl Weir {
         let url = self
             .address("reset_url")
             .ok_or_else(|| Error("this broker cannot be reset: it has no reset_url".into()))?;
-        rest::send(minreq::post(format!("{url}{query}")))?;
+        rest::send(Request::post(format!("{url}{query}")))?;
         self.faults.remove_all()
     }
 
@@ -323,7 +322,7 @@ impl Builder {
         self.arguments(["--nodes", &number.to_string()])
     }
 
-    /// Sets a setting of the broker, such as `num.partitions`.
+    /// Sets a broker config, such as `num.partitions`. An unknown one fails the start.
     pub fn setting(self, name: &str, value: impl fmt::Display) -> Self {
         self.arguments(["--set", &format!("{name}={value}")])
     }

@@ -101,7 +101,10 @@ fn drop_settings(command: &mut Command, log: &Log) {
     for (variable, _) in std::env::vars_os() {
         let name = variable.to_string_lossy().into_owned();
         if (name.starts_with("KAFKA_") || name.starts_with("WEIR_") || name == "CLUSTER_ID")
-            && !matches!(name.as_str(), "WEIR_BINARY" | "WEIR_ADDRESSES" | "WEIR_KEEP_FAILED")
+            && !matches!(
+                name.as_str(),
+                "WEIR_BINARY" | "WEIR_ADDRESSES" | "WEIR_KEEP_FAILED" | "WEIR_TEST_TIMING"
+            )
         {
             command.env_remove(variable);
             names.push(name);

@@ -2,14 +2,14 @@
 
 use std::collections::BTreeMap;
 
-/// Returns the configs that shorten the timers of an rdkafka consumer to 100 ms.
+/// Returns the configs that shorten an rdkafka consumer's heartbeat and metadata timers to 100 ms.
 ///
 /// `group_protocol` is the consumer's `group.protocol`, `classic` by default, which the result does
-/// not set. Quicker commits leave fewer records to redeliver after a crash.
+/// not set. They keep the commit interval: by default, rdkafka would commit a record while its
+/// handler still works.
 #[must_use]
 pub fn quick_consumer_config(group_protocol: &str) -> BTreeMap<String, String> {
     let mut config = vec![
-        ("auto.commit.interval.ms", "100"),
         ("topic.metadata.refresh.interval.ms", "100"),
         ("metadata.max.age.ms", "900000"), // the default, which would shrink with the refresh interval
     ];

@@ -5,7 +5,7 @@ use std::time::Duration;
 use serde_json::{Value, json};
 
 use crate::control::{self, bytes, encode, list, number, text};
-use crate::{Record, Result, Weir};
+use crate::{Error, Record, Result, Weir, rest};
 
 /// A topic for [`Weir::create_topic_with`]. The defaults are the broker's.
 #[derive(Clone, Debug)]
@@ -37,7 +37,7 @@ impl NewTopic {
     }
 }
 
-/// A record for [`Weir::produce_with`].
+/// A record for [`Weir::produce_with`] and [`Weir::produce_many`].
 #[derive(Clone, Debug)]
 #[must_use]
 pub struct NewRecord {
@@ -103,6 +103,22 @@ impl NewRecord {
         self.request["partitioner"] = name.into();
         self
     }
+
+    fn fields(&self) -> Value {
+        let mut record = self.record.clone();
+        if record.get("value_base64").is_none() && record.get("value").is_none() {
+            record["value"] = Value::Null;
+        }
+        record["headerList"] = self.headers.clone().into();
+        record
+    }
+
+    /// Whether the REST proxy can write this record.
+    fn is_plain(&self) -> bool {
+        let extras =
+            [&self.record["timestamp"], &self.request["partitioner"], &self.request["form"]];
+        self.headers.is_empty() && extras.into_iter().all(Value::is_null)
+    }
 }
 
 /// The partition and offset of a record that was written.
@@ -113,6 +129,12 @@ pub struct Written {
     pub partition: i32,
     /// The offset.
     pub offset: i64,
+}
+
+impl Written {
+    pub(crate) fn parse(json: &Value) -> Result<Self> {
+        Ok(Self { partition: number(json, "partition")?, offset: number(json, "offset")? })
+    }
 }
 
 /// Selects the records for [`Weir::records_with`].
@@ -217,7 +239,7 @@ impl Weir {
     ///
     /// The broker rejects names that are taken or invalid, and invalid configs.
     pub fn create_topic_with(&self, topic: &NewTopic) -> Result<()> {
-        self.control("create_topic_with")?.call("topics/create", &topic.0).map(drop)
+        self.control("create_topic_with()")?.call("topics/create", &topic.0).map(drop)
     }
 
     /// Writes a record, which can have headers, a timestamp and a partition.
@@ -226,18 +248,42 @@ impl Weir {
     ///
     /// The broker can reject the record, for example because it is too large.
     pub fn produce_with(&self, record: &NewRecord) -> Result<Written> {
-        let NewRecord { mut request, mut record, headers } = record.clone();
-        if record.get("value_base64").is_none() && record.get("value").is_none() {
-            record["value"] = Value::Null;
+        let written = self.produce_many(std::slice::from_ref(record))?.pop();
+        written.ok_or_else(|| Error("the broker's response has no record".into()))
+    }
+
+    /// Writes records in one request, and returns their partitions and offsets in the same order.
+    ///
+    /// # Errors
+    ///
+    /// The records must have the same topic and partitioner. If the broker rejects one, others may
+    /// have been written.
+    pub fn produce_many(&self, records: &[NewRecord]) -> Result<Vec<Written>> {
+        let Some(first) = records.first() else { return Ok(Vec::new()) };
+        let mut request = first.request.clone();
+        for (index, record) in records.iter().enumerate() {
+            if ["topic", "partitioner"].iter().any(|name| record.request[name] != request[name]) {
+                return Err(Error(format!(
+                    "cannot write record {index}: its topic or partitioner differs from the first \
+                     record's; call produce_many() once for each"
+                )));
+            }
+            if let Some(form) = record.request.get("form") {
+                request["form"] = form.clone();
+            }
         }
-        record["headerList"] = headers.into();
-        request["records"] = json!([record]);
-        let response = self.control("produce_with")?.call("records/write", &request)?;
+        let fields: Vec<_> = records.iter().map(NewRecord::fields).collect();
+        if self.control_url().is_none() && records.iter().all(NewRecord::is_plain) {
+            return rest::produce(self.rest()?, &text(&request, "topic")?, &fields);
+        }
+        request["records"] = fields.into();
+        let control =
+            self.control("a record with headers, a timestamp, a partitioner or a schema")?;
+        let response = control.call("records/write", &request)?;
         for warning in response["warnings"].as_array().into_iter().flatten() {
             eprintln!("weir-testing: {}", warning.as_str().unwrap_or_default());
         }
-        let written = &response["records"][0];
-        Ok(Written { partition: number(written, "partition")?, offset: number(written, "offset")? })
+        list(&response, "records", Written::parse)
     }
 
     /// Returns the records that a query selects, by partition and offset.
@@ -246,7 +292,7 @@ impl Weir {
     ///
     /// The topic does not exist, or has too few records after the timeout.
     pub fn records_with(&self, query: &Query) -> Result<Vec<FullRecord>> {
-        let control = self.control("records_with")?;
+        let control = self.control("records_with()")?;
         let response = control.wait("records/read", &query.fields, query.timeout)?;
         list(&response, "records", FullRecord::parse)
     }
@@ -257,6 +303,6 @@ impl Weir {
     ///
     /// The topic must exist.
     pub fn clean(&self, topic: &str) -> Result<()> {
-        self.control("clean")?.call("topics/clean", &json!({"topic": topic})).map(drop)
+        self.control("clean()")?.call("topics/clean", &json!({"topic": topic})).map(drop)
     }
 }

@@ -6,12 +6,13 @@ use std::time::{Duration, Instant};
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD as BASE64;
-use minreq::Request;
 use serde_json::{Value, json};
+use ureq::http::Request;
+use ureq::http::request::Builder;
 
-use crate::{Error, Result};
+use crate::control::list;
+use crate::{Error, Result, Written, http};
 
-pub const TIMEOUT: Duration = Duration::from_secs(60);
 const CONSUMER: &str = "application/vnd.kafka.v2+json";
 const BINARY: &str = "application/vnd.kafka.binary.v2+json";
 
@@ -31,32 +32,21 @@ pub struct Record {
     pub value: Option<Vec<u8>>,
 }
 
-/// Sends a request, and returns the JSON of the response.
-pub fn send(request: Request) -> Result<Value> {
-    send_within(request, TIMEOUT)
-}
-
-pub fn send_within(request: Request, timeout: Duration) -> Result<Value> {
-    let response = request
-        .with_timeout(timeout.as_secs())
-        .send()
-        .map_err(|e| Error(format!("the broker does not respond: {e}")))?;
-    let text = response.as_str().unwrap_or_default().trim();
-    let answer: Value = serde_json::from_str(text).unwrap_or_default();
-    if response.status_code >= 300 {
-        // The control API has the field error, and the REST proxy has message.
-        let message = answer["error"].as_str().or(answer["message"].as_str());
-        return Err(Error(message.unwrap_or(text).to_owned()));
-    }
-    Ok(answer)
+/// Sends a request without a body.
+pub fn send(request: Builder) -> Result<Value> {
+    http::send(request, "", http::TIMEOUT)
 }
 
 fn post(url: &str, content_type: &str, body: &Value) -> Result<Value> {
-    send(minreq::post(url).with_header("Content-Type", content_type).with_body(body.to_string()))
+    http::send(
+        Request::post(url).header("Content-Type", content_type),
+        &body.to_string(),
+        http::TIMEOUT,
+    )
 }
 
 fn cluster(url: &str) -> Result<String> {
-    let clusters = send(minreq::get(format!("{url}/v3/clusters")))?;
+    let clusters = send(Request::get(format!("{url}/v3/clusters")))?;
     let id = clusters["data"][0]["cluster_id"].as_str().unwrap_or_default();
     Ok(format!("{url}/v3/clusters/{id}"))
 }
@@ -66,17 +56,18 @@ pub fn create_topic(url: &str, name: &str, partitions: u32) -> Result<()> {
     post(&format!("{}/topics", cluster(url)?), "application/json", &body).map(drop)
 }
 
-pub fn produce(url: &str, topic: &str, key: Option<&[u8]>, value: Option<&[u8]>) -> Result<()> {
-    let field = |data: Option<&[u8]>| {
-        data.map(|bytes| json!({"type": "BINARY", "data": BASE64.encode(bytes)}))
+/// Writes records that have the control API's fields.
+pub fn produce(url: &str, topic: &str, records: &[Value]) -> Result<Vec<Written>> {
+    let convert = |r: &Value| json!({"key": r["key_base64"], "value": r["value_base64"], "partition": r["partition"]});
+    // Version 3 responds while it reads, which would block a large request.
+    let body = json!({"records": records.iter().map(convert).collect::<Value>()});
+    let written = |result: &Value| match result["error"].as_str() {
+        Some(error) => Err(Error(error.to_owned())),
+        None => Written::parse(result),
     };
-    let body = json!({"key": field(key), "value": field(value)});
-    let records = format!("{}/topics/{topic}/records", cluster(url)?);
-    let answer = post(&records, "application/json", &body)?;
-    if answer["error_code"] != 200 {
-        return Err(Error(format!("{topic}: {}", answer["message"])));
-    }
-    Ok(())
+    post(&format!("{url}/topics/{topic}"), BINARY, &body)
+        .and_then(|response| list(&response, "offsets", written))
+        .map_err(|e| Error(format!("cannot write to topic {topic}: {e}")))
 }
 
 pub fn wait_for_records(
@@ -107,11 +98,11 @@ pub fn wait_for_records(
 pub fn records(url: &str, topic: &str) -> Result<Vec<Record>> {
     let partitions = format!("{url}/topics/{topic}/partitions");
     let mut ends = HashMap::new();
-    let listed = send(minreq::get(&partitions))
+    let listed = send(Request::get(&partitions))
         .map_err(|e| Error(format!("cannot read topic {topic}: {e}")))?;
     for found in listed.as_array().into_iter().flatten() {
         let partition = found["partition"].as_i64().unwrap_or_default();
-        let offsets = send(minreq::get(format!("{partitions}/{partition}/offsets")))?;
+        let offsets = send(Request::get(format!("{partitions}/{partition}/offsets")))?;
         let end = offsets["end_offset"].as_i64().unwrap_or_default();
         if offsets["beginning_offset"].as_i64() < Some(end) {
             ends.insert(partition, end);
@@ -132,7 +123,7 @@ pub fn records(url: &str, topic: &str) -> Result<Vec<Record>> {
         ends.keys().map(|partition| json!({"topic": topic, "partition": partition})).collect();
     let read = post(&format!("{consumer}/assignments"), CONSUMER, &json!({"partitions": assigned}))
         .and_then(|_| read_until(&consumer, ends));
-    send(minreq::delete(&consumer))?;
+    send(Request::delete(&consumer))?;
     read
 }
 
@@ -142,7 +133,7 @@ fn read_until(consumer: &str, mut ends: HashMap<i64, i64>) -> Result<Vec<Record>
     let decode = |data: &Value| data.as_str().map(|text| BASE64.decode(text).unwrap_or_default());
     let mut all = Vec::new();
     while !ends.is_empty() {
-        let batch = send(minreq::get(&url).with_header("Accept", BINARY))?;
+        let batch = send(Request::get(&url).header("Accept", BINARY))?;
         let batch = batch.as_array().map_or_default(Vec::as_slice);
         if batch.is_empty() {
             break; // the partitions end with markers of transactions

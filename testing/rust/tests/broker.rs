@@ -55,6 +55,10 @@ fn a_reset_returns_to_the_fixtures() {
 fn a_broker_that_cannot_start_says_why() {
     let taken = format!("PLAINTEXT://{}", KAFKA.bootstrap_servers());
     assert_refused(Weir::builder().setting("listeners", taken).start(), "in use");
+    assert_refused(
+        Weir::builder().setting("num.partitons", 3).start(),
+        "did you mean num.partitions?",
+    );
     assert_refused(Weir::builder().timeout(Duration::ZERO).start(), "not ready after 0ns");
     let folder = tempfile::tempdir().unwrap();
     let program = folder.path().join("weir");
@@ -74,7 +78,7 @@ fn another_program_is_named() {
 #[test]
 #[ignore = "it prints a warning"]
 fn misspelled() {
-    Weir::builder().setting("num.partitons", 3).start().unwrap();
+    Weir::builder().arguments(["--override", "num.partitons=3"]).start().unwrap();
 }
 
 #[test]

@@ -1,3 +1,5 @@
+use std::io::{BufRead, BufReader, Write};
+use std::net::TcpListener;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::process::Command;
 use std::sync::LazyLock;
@@ -204,6 +206,15 @@ fn the_broker_does_not_get_the_variables_of_the_application() {
 }
 
 #[test]
+fn the_broker_gets_the_timing() {
+    let (passed, output) = run("with_variables", &[("WEIR_TEST_TIMING", "slow")]);
+    assert!(!passed);
+    assert_contains(&output, "test.timing");
+    let mut notices = output.lines().filter(|line| line.contains("does not get the variables"));
+    assert!(!notices.any(|line| line.contains("WEIR_TEST_TIMING")), "{output}");
+}
+
+#[test]
 #[ignore = "the next test runs it"]
 fn failing() {
     std::thread::spawn(|| LazyLock::force(&KAFKA)).join().unwrap();
@@ -217,6 +228,35 @@ fn a_failed_test_shows_the_log_of_a_static_broker() {
     assert_contains(&output, "log of the Kafka broker");
 }
 
+fn check_produce_many(kafka: &Weir, topic: &str) {
+    kafka.create_topic(topic, 2).unwrap();
+    let record =
+        |partition, value| NewRecord::to(topic).partition(partition).key("17").value(value);
+    let written = kafka.produce_many(&[record(1, "a"), record(0, "b"), record(1, "c")]).unwrap();
+    let positions: Vec<_> = written.iter().map(|w| (w.partition, w.offset)).collect();
+    assert_eq!(positions, [(1, 0), (0, 0), (1, 1)]);
+    let found = kafka.records(topic).unwrap().into_iter();
+    let texts: Vec<_> = found.flat_map(|r| [r.key, r.value]).flatten().flatten().collect();
+    assert_eq!(texts, b"17b17a17c");
+
+    assert_eq!(kafka.produce_many(&[]).unwrap(), []);
+    for other in [NewRecord::to("other"), record(0, "b").partitioner("crc32")] {
+        assert_rejected(kafka.produce_many(&[record(0, "a"), other]), "record 1");
+    }
+    assert_rejected(kafka.produce_many(&[record(0, "a"), record(2, "b")]), "artition");
+}
+
+#[test]
+fn many_records_are_written_in_order() {
+    check_produce_many(&KAFKA, "many");
+}
+
+#[test]
+fn a_response_can_exceed_ten_megabytes() {
+    KAFKA.produce_many(&vec![NewRecord::to("large").value(vec![0; 900_000]); 9]).unwrap();
+    assert_eq!(KAFKA.records("large").unwrap().len(), 9);
+}
+
 #[test]
 #[ignore = "the next test runs it"]
 fn with_rest_proxy() {
@@ -224,6 +264,9 @@ fn with_rest_proxy() {
     kafka.create_topic("proxied", 1).unwrap();
     kafka.produce("proxied", None, Some(b"tea")).unwrap();
     assert_eq!(kafka.wait_for_records("proxied", 1, TIMEOUT).unwrap().len(), 1);
+    check_produce_many(&kafka, "many-proxied");
+    kafka.produce("auto-created", None, None).unwrap();
+    assert_rejected(kafka.produce_with(&NewRecord::to("proxied").timestamp(5)), "no control_url");
     assert_rejected(kafka.records("missing"), "topic missing");
     assert_rejected(kafka.records_with(&Query::of("proxied")), "no control_url");
     assert_rejected(kafka.group("billing").describe(), "no control_url");
@@ -236,6 +279,41 @@ fn without_a_control_url_the_rest_proxy_is_used() {
         "rest_url": KAFKA.rest_url(),
     });
     let (passed, output) = run("with_rest_proxy", &[("WEIR_ADDRESSES", &addresses.to_string())]);
+    assert!(passed, "{output}");
+}
+
+#[test]
+#[ignore = "the next test runs it"]
+fn with_scripted_server() {
+    let kafka = Weir::connect().unwrap();
+    let records = [NewRecord::to("orders"), NewRecord::to("orders")];
+    kafka.produce_many(&records).unwrap();
+    assert_rejected(kafka.produce_many(&records), "rejected");
+    assert_rejected(kafka.produce_many(&records), "does not respond");
+    kafka.produce_many(&records).unwrap();
+}
+
+#[test]
+fn calls_share_a_connection_and_never_repeat_a_write() {
+    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+    let url = format!("http://{}", listener.local_addr().unwrap());
+    // A request on another connection than this script expects gets no response.
+    std::thread::spawn(move || {
+        for statuses in [&[Some("200 OK"), Some("409 Conflict"), None][..], &[Some("200 OK")]] {
+            let mut connection = BufReader::new(listener.accept().unwrap().0);
+            for status in statuses {
+                // Of the two records and the request, each ends with a brace.
+                for _ in 0..3 {
+                    connection.skip_until(b'}').unwrap();
+                }
+                let Some(status) = status else { break };
+                let response = format!("HTTP/1.1 {status}\r\nContent-Length: 8\r\n\r\nrejected");
+                connection.get_mut().write_all(response.as_bytes()).unwrap();
+            }
+        }
+    });
+    let addresses = json!({"bootstrap_servers": "unused", "control_url": url}).to_string();
+    let (passed, output) = run("with_scripted_server", &[("WEIR_ADDRESSES", &addresses)]);
     assert!(passed, "{output}");
 }
 
@@ -305,7 +383,12 @@ fn readable_records() {
     let kafka = Weir::start().unwrap();
     let schema = r#"{"type":"record","name":"Order","fields":[{"name":"id","type":"long"}]}"#;
     let url = format!("{}/subjects/orders-value/versions", kafka.schema_registry_url().unwrap());
-    minreq::post(url).with_json(&json!({"schema": schema})).unwrap().send().unwrap();
+    let agent = ureq::Agent::from(ureq::Agent::config_builder().proxy(None).build());
+    agent
+        .post(url)
+        .content_type("application/json")
+        .send(json!({"schema": schema}).to_string())
+        .unwrap();
     let order = json!({"id": 7});
     kafka.produce_with(&NewRecord::to("orders").readable_value(order.clone())).unwrap();
     kafka.produce("orders", None, Some(b"tea")).unwrap();

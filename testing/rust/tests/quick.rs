@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use rdkafka::ClientConfig;
 use rdkafka::consumer::{BaseConsumer, CommitMode, Consumer};
+use rdkafka::message::BorrowedMessage;
 use weir_testing::{FaultSpec, Weir, quick_consumer_config};
 
 const TIMEOUT: Duration = Duration::from_secs(30);
@@ -29,12 +30,18 @@ fn subscribe(config: &ClientConfig) -> BaseConsumer {
 }
 
 /// A poll also returns early for a rebalance.
-fn receive(consumer: &BaseConsumer) {
-    (0..300).find_map(|_| consumer.poll(TIMEOUT / 300)).unwrap().unwrap();
+fn receive(consumer: &BaseConsumer) -> BorrowedMessage<'_> {
+    (0..300).find_map(|_| consumer.poll(TIMEOUT / 300)).unwrap().unwrap()
+}
+
+#[track_caller]
+fn assert_uncommitted(kafka: &Weir) {
+    let group = kafka.group("billing").describe().unwrap();
+    assert!(!group.partitions[0].caught_up, "{group:?}");
 }
 
 #[test]
-fn consumers_use_the_quick_timers() {
+fn quick_timers_commit_nothing_while_the_handler_works() {
     for (protocol, requests) in
         [("classic", &["Metadata", "Heartbeat"][..]), ("consumer", &["Metadata"])]
     {
@@ -45,11 +52,30 @@ fn consumers_use_the_quick_timers() {
         kafka.produce("orders", None, Some(b"tea")).unwrap();
         receive(&consumer);
 
-        kafka.group("billing").wait_caught_up().unwrap();
+        // A quick commit timer would fire as often as these.
         for key in requests {
-            kafka.fault(&FaultSpec::on(&[key]).count()).unwrap().wait(3, TIMEOUT).unwrap();
+            kafka.fault(&FaultSpec::on(&[key]).count()).unwrap().wait(4, TIMEOUT).unwrap();
         }
+        assert_uncommitted(&kafka);
+        consumer.commit_consumer_state(CommitMode::Sync).unwrap();
+        kafka.group("billing").wait_caught_up().unwrap();
     }
+}
+
+#[test]
+fn a_consumer_that_stores_offsets_after_processing_can_commit_quickly() {
+    let kafka = Weir::start().unwrap();
+    let mut config = slow(&kafka, "classic");
+    config.extend(quick_consumer_config("classic"));
+    config.set("enable.auto.offset.store", "false").set("auto.commit.interval.ms", "100");
+    let consumer = subscribe(&config);
+    kafka.produce("orders", None, Some(b"tea")).unwrap();
+    let message = receive(&consumer);
+
+    kafka.fault(&FaultSpec::on(&["Heartbeat"]).count()).unwrap().wait(4, TIMEOUT).unwrap();
+    assert_uncommitted(&kafka);
+    consumer.store_offset_from_message(&message).unwrap();
+    kafka.group("billing").wait_caught_up().unwrap();
 }
 
 #[test]
@@ -74,5 +100,5 @@ fn a_test_that_passes_prints_one_hint() {
     let output = command.args(["--ignored", "--exact", "slow_commits"]).output().unwrap();
     assert!(output.status.success(), "{output:?}");
     let text = String::from_utf8(output.stderr).unwrap();
-    assert_eq!(text.matches("quick client configs").count(), 1, "{text}");
+    assert_eq!(text.matches("committed nothing for").count(), 1, "{text}");
 }
