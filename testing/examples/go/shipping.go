@@ -9,29 +9,30 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// shipment has the item of an order, and the amount of its payment.
-type shipment struct {
+// Shipment has the item of an order, and the amount of its payment.
+type Shipment struct {
 	Item   *string `json:"item"`
 	Amount *int    `json:"amount"`
 }
 
-// Run processes records until the context ends.
-func Run(ctx context.Context, brokers []string) error {
+// Run processes records until the context ends or a write fails. The map pending stands in for a database of
+// incomplete orders: their records are committed, so it must outlive the service.
+func Run(ctx context.Context, brokers []string, pending map[string]Shipment) error {
 	client, err := kgo.NewClient(kgo.SeedBrokers(brokers...), kgo.ConsumerGroup("shipping"),
 		kgo.ConsumeTopics("orders", "payments"))
 	if err != nil {
 		return err
 	}
 	defer client.Close()
-	pending := map[string]shipment{} // a real service keeps this in a database
+	// franz-go commits a poll's records only after the next poll has begun, also in Close. So the service must
+	// not poll again after a record that it has not processed.
 	for ctx.Err() == nil {
 		fetches := client.PollFetches(ctx)
 		if err := fetches.Err(); err != nil && ctx.Err() == nil {
 			log.Printf("shipping: %v", err)
 		}
 		for _, record := range fetches.Records() {
-			results := handle(pending, record)
-			if err := client.ProduceSync(ctx, results...).FirstErr(); err != nil && ctx.Err() == nil {
+			if err := handle(ctx, client, pending, record); err != nil && ctx.Err() == nil {
 				return fmt.Errorf("cannot write the result for order %s: %w", record.Key, err)
 			}
 		}
@@ -39,19 +40,23 @@ func Run(ctx context.Context, brokers []string) error {
 	return nil
 }
 
-// handle returns the records to write for an order or a payment.
-func handle(pending map[string]shipment, record *kgo.Record) []*kgo.Record {
+// handle processes an order or a payment. If a write fails, pending is as before, ready for the redelivery.
+func handle(ctx context.Context, client *kgo.Client, pending map[string]Shipment, record *kgo.Record) error {
 	id := string(record.Key)
 	s := pending[id]
 	if err := json.Unmarshal(record.Value, &s); err != nil {
 		headers := []kgo.RecordHeader{{Key: "error", Value: []byte(err.Error())}}
-		return []*kgo.Record{{Topic: "shipping.DLT", Key: record.Key, Value: record.Value, Headers: headers}}
+		dead := &kgo.Record{Topic: "shipping.DLT", Key: record.Key, Value: record.Value, Headers: headers}
+		return client.ProduceSync(ctx, dead).FirstErr()
 	}
 	if s.Item == nil || s.Amount == nil {
 		pending[id] = s
 		return nil
 	}
-	delete(pending, id)
 	value, _ := json.Marshal(s) // a string and a number cannot fail
-	return []*kgo.Record{{Topic: "shipments", Key: record.Key, Value: value}}
+	if err := client.ProduceSync(ctx, &kgo.Record{Topic: "shipments", Key: record.Key, Value: value}).FirstErr(); err != nil {
+		return err
+	}
+	delete(pending, id)
+	return nil
 }

@@ -1,13 +1,16 @@
 // Ships an order when it has been both placed and paid.
 import { Kafka } from "kafkajs";
 
-/** Starts the service, and returns a function that stops it. */
-export async function start(brokers) {
+/**
+ * Starts the service, and returns a function that stops it. The map `pending` stands in for a database of incomplete
+ * orders: their records are committed, so it must outlive the service.
+ */
+export async function start(brokers, pending) {
   const kafka = new Kafka({ brokers });
   const producer = kafka.producer();
   const consumer = kafka.consumer({ groupId: "shipping" });
-  const pending = new Map(); // a real service keeps this in a database
 
+  // KafkaJS commits a record only if this function has succeeded, so it awaits each write.
   async function eachMessage({ topic, message: { key, value } }) {
     let event;
     try {

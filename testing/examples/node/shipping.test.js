@@ -1,17 +1,22 @@
-import { afterAll, beforeEach, expect, test } from "vitest";
+import { afterEach, beforeEach, expect, test } from "vitest";
 import { Weir } from "weir-testing";
 import { start } from "./shipping.js";
 
-const kafka = await Weir.start();
-afterAll(() => kafka.stop());
+let kafka, pending, stop;
 
-// Each test has an empty broker, and a new instance of the service.
+// Each test has a new broker, and a new instance of the service.
 beforeEach(async () => {
-  await kafka.reset();
+  kafka = await Weir.start();
   for (const topic of ["orders", "payments", "shipments", "shipping.DLT"]) {
     await kafka.createTopic(topic);
   }
-  return start(kafka.clientConfig.brokers); // Vitest calls the result after the test
+  pending = new Map();
+  stop = await start(kafka.clientConfig.brokers, pending);
+});
+
+afterEach(async () => {
+  await stop();
+  await kafka.stop();
 });
 
 test("a paid order ships", async () => {
@@ -29,4 +34,24 @@ test("a bad record is dead-lettered", async () => {
   expect(dead.map(({ key, value }) => [`${key}`, `${value}`])).toEqual([["18", "not JSON"]]);
   await kafka.group("shipping").waitCaughtUp();
   expect(await kafka.records("shipments")).toEqual([]);
+});
+
+test.each([
+  ["shipments", '{"amount":5}', '{"item":"tea","amount":5}'],
+  ["shipping.DLT", "not JSON", "not JSON"],
+])("a record is not committed until %s has its output", async (topic, payment, output) => {
+  await kafka.produce("orders", { item: "tea" }, { key: "17" });
+  await kafka.group("shipping").waitCaughtUp();
+
+  const fault = await kafka.fault("Produce", { topic, error: "TOPIC_AUTHORIZATION_FAILED", times: -1 });
+  await kafka.produce("payments", payment, { key: "17" });
+  await fault.wait();
+  await stop();
+  const { partitions } = await kafka.group("shipping").describe();
+  expect(partitions.filter(({ committed }) => committed > 0)).toMatchObject([{ topic: "orders" }]);
+
+  await fault.remove();
+  stop = await start(kafka.clientConfig.brokers, pending);
+  const records = await kafka.records(topic, { count: 1 });
+  expect(records.map(({ value }) => `${value}`)).toEqual([output]);
 });
