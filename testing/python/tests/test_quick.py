@@ -1,10 +1,10 @@
-"""Each consumer begins with timers that outlast the waits, so only the quick ones end them."""
+"""Each consumer begins with timers that outlast the waits, so only the quick ones end them.
+
+Each also holds a record as a slow handler does, and must not commit it meanwhile.
+"""
 
 import asyncio
-import threading
-from collections.abc import Callable, Iterator
-from concurrent.futures import ThreadPoolExecutor
-from contextlib import closing, contextmanager
+from contextlib import closing
 
 import pytest
 from aiokafka import AIOKafkaConsumer  # type: ignore[import-untyped]
@@ -15,71 +15,57 @@ from weir_testing import Weir, quick_consumer_config, quick_consumer_kwargs
 
 SLOW_KWARGS = {
     "group_id": "billing",
+    "auto_offset_reset": "earliest",
     "auto_commit_interval_ms": 3_600_000,
     "heartbeat_interval_ms": 20_000,
     "session_timeout_ms": 25_000,
 }
 
 
-def check_timers(kafka: Weir, *requests: str) -> None:
-    kafka.group("billing").wait_positions()
-    for key in requests:
-        with kafka.fault(key, count=True) as counter:
-            counter.wait(3)
-    kafka.produce("orders", "tea")
-    kafka.group("billing").wait_caught_up()
-
-
-@contextmanager
-def polling(poll: Callable[[], object]) -> Iterator[None]:
-    stop = threading.Event()
-
-    def run() -> None:
-        while not stop.is_set():
-            poll()
-
-    with ThreadPoolExecutor() as executor:
-        done = executor.submit(run)
-        try:
-            yield
-        finally:
-            stop.set()
-            done.result()
+def handle_slowly(kafka: Weir, *requests: str) -> None:
+    """Hold the record while the client's quick timers fire three times."""
+    counters = [kafka.fault(key, count=True) for key in requests]
+    for counter in counters:
+        counter.wait(3)
+    assert [p.lag for p in kafka.group("billing").describe().partitions] == [1]
 
 
 @pytest.mark.parametrize("protocol", ["classic", "consumer"])
 def test_confluent(kafka_broker: Weir, protocol: str, capfd: pytest.CaptureFixture[str]) -> None:
-    kafka_broker.create_topic("orders")
+    kafka_broker.produce("orders", "tea")
     slow = {"group.id": "billing", "group.protocol": protocol, "auto.commit.interval.ms": 3_600_000}
     requests = ["Metadata"]
     if protocol == "classic":
         slow["heartbeat.interval.ms"] = 20_000
         requests.append("Heartbeat")
     config = {**kafka_broker.client_config, **slow, **quick_consumer_config(protocol)}
-    with closing(Consumer(config)) as consumer:
+    with closing(Consumer({**config, "auto.offset.reset": "earliest"})) as consumer:
         consumer.subscribe(["orders"])
-        with polling(lambda: consumer.poll(0.1)):
-            check_timers(kafka_broker, *requests)
+        assert consumer.poll(60)
+        handle_slowly(kafka_broker, *requests)
+    kafka_broker.group("billing").wait_caught_up()
     assert "CONFWARN" not in capfd.readouterr().err
 
 
 def test_kafka_python(kafka_broker: Weir) -> None:
-    kafka_broker.create_topic("orders")
+    kafka_broker.produce("orders", "tea")
     kwargs = {**kafka_broker.client_kwargs, **SLOW_KWARGS, **quick_consumer_kwargs()}
-    with closing(KafkaConsumer("orders", **kwargs)) as consumer:
+    with closing(KafkaConsumer("orders", **kwargs, consumer_timeout_ms=60_000)) as consumer:
         # Without the topic's metadata, the leader's first assignment would be empty.
         assert consumer.partitions_for_topic("orders") == {0}
-        with polling(lambda: consumer.poll(100)):
-            check_timers(kafka_broker, "Metadata", "Heartbeat")
+        next(consumer)
+        handle_slowly(kafka_broker, "Metadata", "Heartbeat")
+    kafka_broker.group("billing").wait_caught_up()
 
 
 @pytest.mark.asyncio
 async def test_aiokafka(kafka_broker: Weir) -> None:
-    kafka_broker.create_topic("orders")
+    kafka_broker.produce("orders", "tea")
     kwargs = {**kafka_broker.client_kwargs, **SLOW_KWARGS, **quick_consumer_kwargs()}
     async with AIOKafkaConsumer("orders", **kwargs) as consumer:
-        checked = asyncio.to_thread(check_timers, kafka_broker, "Metadata", "Heartbeat")
-        await asyncio.gather(consumer.getone(), checked)
+        await asyncio.wait_for(consumer.getone(), 60)
+        await asyncio.to_thread(handle_slowly, kafka_broker, "Metadata", "Heartbeat")
+    await kafka_broker.group("billing").wait_caught_up_async()
 
 
 SLOW_WAITS = """

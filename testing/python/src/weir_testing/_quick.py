@@ -1,4 +1,9 @@
-"""Client configs that shorten the waits which only a consumer controls."""
+"""Client configs that shorten the waits which only a consumer controls.
+
+They leave the commit interval alone. librdkafka and aiokafka commit in the background what the
+application has received, so a short interval would let ``wait_caught_up`` return while the handler
+still works. kafka-python commits only when it polls, but shares its arguments with aiokafka.
+"""
 
 from typing import Any
 
@@ -6,12 +11,11 @@ from typing import Any
 def quick_consumer_config(group_protocol: str = "classic") -> dict[str, Any]:
     """Return a new dict that shortens the timers of a confluent-kafka consumer to 100 ms.
 
-    Quicker commits leave fewer records to redeliver after a crash.
+    The commit interval stays as it is, because the client commits while the handler works.
 
     :param group_protocol: the consumer's ``group.protocol``, which the dict does not set
     """
     config = {
-        "auto.commit.interval.ms": 100,
         "topic.metadata.refresh.interval.ms": 100,
         "metadata.max.age.ms": 900_000,  # the default, which would shrink with the refresh interval
     }
@@ -23,7 +27,6 @@ def quick_consumer_config(group_protocol: str = "classic") -> dict[str, Any]:
 def quick_consumer_kwargs() -> dict[str, Any]:
     """Like :func:`quick_consumer_config`, for the consumers of kafka-python and aiokafka."""
     return {
-        "auto_commit_interval_ms": 100,
         "heartbeat_interval_ms": 100,
         "metadata_max_age_ms": 100,
     }
