@@ -14,9 +14,9 @@ from uuid import UUID
 
 import pytest
 from confluent_kafka import Consumer, KafkaException, Producer
-from confluent_kafka.admin import AdminClient
+from confluent_kafka.admin import AdminClient, ConfigResource  # type: ignore[attr-defined]
 
-from weir_testing import Record, Weir, WeirError
+from weir_testing import NewRecord, Record, Weir, WeirError
 from weir_testing._http import request
 
 TIMEOUT = 60
@@ -130,6 +130,27 @@ def test_records_without_keys_keep_their_order(kafka_broker: Weir) -> None:
     for value in "abc":
         kafka_broker.produce("orders", value)
     assert [r.value for r in kafka_broker.records("orders")] == [b"a", b"b", b"c"]
+
+
+@pytest.mark.parametrize("url", ["control_url", "rest_url"])
+def test_produce_many(kafka_broker: Weir, url: str) -> None:
+    kafka = Weir.connect(kafka_broker.bootstrap_servers, **{url: kafka_broker.addresses[url]})
+    kafka.create_topic("orders", 2)
+    assert kafka.produce_many("orders", []) == []
+    records = (
+        NewRecord(value=n, key="17", headers={"id": n}, partition=n % 2) for n in range(1002)
+    )
+    assert kafka.produce_many("orders", records) == [(n % 2, n // 2) for n in range(1002)]
+    last = kafka_broker.records("orders")[-1]
+    assert (last.key, last.value, last.headers) == (b"17", b"1001", [("id", b"1001")])
+
+    mistake: Any
+    for mistake in "tea", {"key": "17"}, {"value": "tea", "kye": "17"}:
+        with pytest.raises(TypeError, match=r"cannot write record 1, .* pass a dict with value"):
+            kafka.produce_many("orders", [{"value": "tea"}, mistake])
+    assert len(kafka_broker.records("orders")) == 1002
+    with pytest.raises(WeirError, match=r"(?i)partition"):
+        kafka.produce_many("orders", [{"value": "tea"}, {"value": "tea", "partition": 7}])
 
 
 def test_crc32_places_keys_as_librdkafka_does(kafka_broker: Weir) -> None:
@@ -291,6 +312,15 @@ def test_variables_of_the_application_are_dropped(
     assert str(tmp_path) not in caplog.text
     with Weir.start(inherit_env=True):
         assert any(tmp_path.iterdir())
+
+
+def test_timing_variable_reaches_the_broker(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("WEIR_TEST_TIMING", "kafka")
+    with Weir.start() as kafka:
+        admin = AdminClient(kafka.client_config)
+        [configs] = admin.describe_configs([ConfigResource("broker", "1")]).values()
+        assert configs.result(TIMEOUT)["group.initial.rebalance.delay.ms"].value == "3000"
+    assert "WEIR_TEST_TIMING" not in kafka.log
 
 
 def test_skip_and_count(kafka_broker: Weir) -> None:

@@ -14,9 +14,14 @@ def kafka() -> Iterator[Weir]:
         yield kafka
 
 
+def test_a_misspelled_config_fails_the_start() -> None:
+    with pytest.raises(WeirError, match=r"did you mean num\.partitions"):
+        Weir.start(settings={"num.partitons": 3})
+
+
 def test_a_mistaken_config_warns() -> None:
     with pytest.warns(UserWarning, match="did you mean num.partitions"):
-        Weir.start(settings={"num.partitons": 3}).stop()
+        Weir.start(arguments=["--override", "num.partitons=3"]).stop()
     with pytest.warns(UserWarning, match="not None"):
         Weir.start(settings={"broker.rack": None}).stop()
 
@@ -36,7 +41,7 @@ FLAGS = [
     for method, function in inspect.getmembers(Weir, inspect.isroutine)
     if not method.startswith("_") and not method.endswith("_async")
     for name, parameter in inspect.signature(function).parameters.items()
-    if parameter.annotation == "bool"
+    if parameter.annotation is bool
 ]
 
 
@@ -44,5 +49,6 @@ FLAGS = [
 @pytest.mark.parametrize(("method", "flag"), FLAGS)
 def test_text_is_no_flag(kafka: Weir, method: str, flag: str) -> None:
     required: dict[str, Any] = {"produce": ["t", "tea"], "records": ["t"], "fault": ["Produce"]}
+    required["produce_many"] = ["t", []]
     with pytest.raises((UserWarning, WeirError), match=f"(?i){flag}"):
         getattr(kafka, method)(*required.get(method, []), **{flag: "false"})

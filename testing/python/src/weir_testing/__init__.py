@@ -13,7 +13,7 @@ from weir_testing._fault import Fault
 from weir_testing._findings import Finding
 from weir_testing._group import Group, GroupDescription, Member, Position
 from weir_testing._quick import quick_consumer_config, quick_consumer_kwargs
-from weir_testing._records import Record, Written
+from weir_testing._records import NewRecord, Record, Written
 
 __all__ = [
     "Broker",
@@ -22,6 +22,7 @@ __all__ = [
     "Group",
     "GroupDescription",
     "Member",
+    "NewRecord",
     "Position",
     "Record",
     "Weir",

@@ -10,7 +10,7 @@ from datetime import datetime
 from types import TracebackType
 from typing import Any
 
-from weir_testing import _findings
+from weir_testing import _findings, _pool
 from weir_testing._awaitable import in_thread
 from weir_testing._control import Control, needs_control
 from weir_testing._errors import WeirError
@@ -20,7 +20,14 @@ from weir_testing._http import TimedOutError, request
 from weir_testing._options import check_addresses, check_configs, check_flags
 from weir_testing._process import Process
 from weir_testing._program import find_program
-from weir_testing._records import Record, Written, data_field, encode, parse_record
+from weir_testing._records import (
+    NewRecord,
+    Record,
+    Written,
+    check_record,
+    encode_record,
+    parse_record,
+)
 from weir_testing._rest import RestProxy
 
 __tracebackhide__ = True  # pytest shows the test's line, not this module's source
@@ -199,27 +206,45 @@ class Weir:
         :param readable: encode the value with the topic's schema, and the key if it has one
         """
         check_flags(readable=readable)
-        if isinstance(timestamp, datetime):
-            timestamp = round(timestamp.timestamp() * 1000)
-        pairs = headers.items() if isinstance(headers, Mapping) else headers or ()
+        record = NewRecord(
+            value=value, key=key, headers=headers, partition=partition, timestamp=timestamp
+        )
+        return self._produce(topic, [record], partitioner, readable)[0]
+
+    def produce_many(
+        self,
+        topic: str,
+        records: Iterable[NewRecord],
+        *,
+        partitioner: str | None = None,
+        readable: bool = False,
+    ) -> list[Written]:
+        """Write records in one request, and return their partitions and offsets in the same order.
+
+        Each record is a dict with arguments of :meth:`produce`, such as ``{"value": "tea"}``.
+        The write is not atomic: after an error, some of the records may be stored.
+        """
+        check_flags(readable=readable)
+        records = list(records)
+        for index, record in enumerate(records):
+            check_record(index, record)
+        return self._produce(topic, records, partitioner, readable) if records else []
+
+    def _produce(
+        self, topic: str, records: list[NewRecord], partitioner: str | None, readable: bool
+    ) -> list[Written]:
         form = "readable" if readable else None
         if not self._api:
+            timestamp = any(record.get("timestamp") is not None for record in records) or None
             proxy = self._rest(timestamp=timestamp, partitioner=partitioner, readable=form)
-            return proxy.produce(topic, value, key, pairs, partition)
-        record = {
-            **data_field("key", key, readable=readable),
-            **data_field("value", value, readable=readable),
-            "headerList": [{"name": name, "valueBase64": encode(data)} for name, data in pairs],
-            "partition": partition,
-            "timestamp": timestamp,
-        }
+            return proxy.produce(topic, records)
+        encoded = [encode_record(record, readable=readable) for record in records]
         result = self._api.call(
-            "records/write", topic=topic, records=[record], partitioner=partitioner, form=form
+            "records/write", topic=topic, records=encoded, partitioner=partitioner, form=form
         )
         for text in result.get("warnings", ()):
-            warnings.warn(text, stacklevel=2)
-        done = result["records"][0]
-        return Written(done["partition"], done["offset"])
+            warnings.warn(text, stacklevel=3)
+        return [Written(done["partition"], done["offset"]) for done in result["records"]]
 
     def records(
         self,
@@ -430,12 +455,16 @@ class Weir:
         try:
             remove_all(added_through(self._api))
         finally:
-            if self._process:
-                if self.control_url and self.control_url in _findings.urls:
-                    _findings.urls.remove(self.control_url)
-                    # The test may fail later, and the broker is gone by then.
+            if self._process and self.control_url and self.control_url in _findings.urls:
+                _findings.urls.remove(self.control_url)
+                # An exception is failing the test, and the broker is gone when pytest reports it.
+                if sys.exception():
                     for line in _findings.summary(self.control_url).splitlines():
                         self._process.log.add(line)
+            for url in self.control_url, self.reset_url, self.rest_url, self.schema_registry_url:
+                if url:
+                    _pool.close(url)
+            if self._process:
                 self._process.stop()
 
     def __enter__(self) -> Weir:

@@ -4,7 +4,6 @@ It connects directly, because variables such as HTTP_PROXY can name a proxy that
 addresses of this machine.
 """
 
-import http.client
 import json
 from datetime import date, time
 from decimal import Decimal
@@ -12,6 +11,7 @@ from typing import Any
 from urllib.parse import urlsplit
 from uuid import UUID
 
+from weir_testing import _pool
 from weir_testing._awaitable import hint, interruptible
 from weir_testing._errors import WeirError
 
@@ -46,26 +46,38 @@ def request(
     timeout: float = TIMEOUT,
 ) -> Any:
     """Send a request whose body is JSON, and return the JSON of the response."""
-    scheme, host = urlsplit(url)[:2]
-    connect = http.client.HTTPSConnection if scheme == "https" else http.client.HTTPConnection
-    connection = connect(host, timeout=timeout)
+    text = None if body is None else json.dumps(body, default=to_text)
+    answer = send(method, url, text, content_type, accept, timeout)
+    return json.loads(answer) if answer else None
+
+
+def send(
+    method: str,
+    url: str,
+    text: str | None,
+    content_type: str = "application/json",
+    accept: str = "*/*",
+    timeout: float = TIMEOUT,
+) -> bytes:
+    """Send a request once, and return the body of the response if its type is JSON."""
     headers = {"Accept": accept}
-    text = None
-    if body is not None:
-        text = json.dumps(body, default=to_text)
+    if text is not None:
         headers["Content-Type"] = content_type
+    connection = _pool.take(url, timeout)
     try:
-        connection.request(method, url.partition(host)[2], text, headers)
-        interruptible(connection.sock)
-        response = connection.getresponse()
-        answer = response.read()
-    except OSError as error:
-        raise WeirError(f"{url} does not respond: {error}") from error
-    finally:
         try:
-            interruptible(None)
+            connection.request(method, url.partition(urlsplit(url).netloc)[2], text, headers)
+            interruptible(connection.sock)
+            response = connection.getresponse()
+            answer = response.read()
         finally:
-            connection.close()
+            interruptible(None)
+    except BaseException as error:
+        connection.close()  # or the next request would get this one's response
+        if isinstance(error, OSError):
+            raise WeirError(f"{url} does not respond: {error}") from error
+        raise
+    _pool.keep(url, connection)
     is_json = "json" in response.headers.get("Content-Type", "")
     if response.status >= 300:
         found = json.loads(answer) if is_json else {}
@@ -75,4 +87,4 @@ def request(
         if "unknown field" in message:
             message += "; the weir binary may be older than this package"
         raise WeirError(message)
-    return json.loads(answer) if is_json and answer else None
+    return answer if is_json else b""

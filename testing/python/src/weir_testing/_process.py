@@ -17,6 +17,9 @@ from weir_testing._program import explain
 
 _STOP_SECONDS = 10
 
+#: The variables that configure the tests, and so are never dropped.
+_OWN_VARIABLES = {"WEIR_ADDRESSES", "WEIR_BINARY", "WEIR_KEEP_FAILED", "WEIR_TEST_TIMING"}
+
 #: All processes that this one has started.
 processes: weakref.WeakSet[Process] = weakref.WeakSet()
 
@@ -68,7 +71,7 @@ class Process:
             timer.cancel()
         if line.startswith(b"{") and not is_late.is_set():
             return cast("dict[str, Any]", json.loads(line))
-        self.stop()
+        self._end()  # the error has the warnings, which -W error would raise in its place
         if is_late.is_set():
             reason = f"was not ready after {timeout} seconds"
         elif line:
@@ -81,6 +84,10 @@ class Process:
 
     def stop(self) -> None:
         """End the process. It removes its files."""
+        self._end()
+        self._warn()  # at the start, the reader may not have had all lines yet
+
+    def _end(self) -> None:
         end: Any
         for end in (self.close_input, self._popen.terminate, self._popen.kill):
             end()
@@ -91,7 +98,6 @@ class Process:
                 pass
         self._reader.join(_STOP_SECONDS)
         cast(IO[bytes], self._popen.stdout).close()
-        self._warn()  # at the start, the reader may not have had all lines yet
 
     def close_input(self) -> None:
         """Close this process's end of the pipe. The broker ends when all ends are closed."""
@@ -140,7 +146,7 @@ def _environment(log: Log) -> dict[str, str]:
     """Leave out the variables that are meant for the application or the developer's own broker."""
     dropped = sorted(
         name
-        for name in os.environ.keys() - {"WEIR_BINARY", "WEIR_ADDRESSES", "WEIR_KEEP_FAILED"}
+        for name in os.environ.keys() - _OWN_VARIABLES
         if name.startswith(("KAFKA_", "WEIR_")) or name == "CLUSTER_ID"
     )
     if dropped:

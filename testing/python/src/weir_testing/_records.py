@@ -2,10 +2,11 @@
 
 import base64
 import json
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from contextlib import suppress
 from dataclasses import dataclass
-from typing import Any, NamedTuple
+from datetime import datetime
+from typing import Any, NamedTuple, Required, TypedDict
 
 from weir_testing._control import needs_control
 from weir_testing._http import AS_TEXT, to_text
@@ -53,6 +54,16 @@ class Record:
         return vars(self)[name]
 
 
+class NewRecord(TypedDict, total=False):
+    """A record for :meth:`Weir.produce_many`. The fields are those of :meth:`Weir.produce`."""
+
+    value: Required[object]
+    key: object
+    headers: Mapping[str, object] | Iterable[tuple[str, object]] | None
+    partition: int | None
+    timestamp: int | datetime | None
+
+
 class Written(NamedTuple):
     """Where a record was written."""
 
@@ -72,7 +83,40 @@ def parse_record(found: Mapping[str, Any], *, plain_json: bool = False) -> Recor
     return record
 
 
-def data_field(name: str, data: object, *, readable: bool) -> dict[str, object]:
+def check_record(index: int, record: object) -> None:
+    """Reject a bare value or a misspelled field, which would write a different record."""
+    fields = NewRecord.__required_keys__ | NewRecord.__optional_keys__
+    if not isinstance(record, Mapping) or "value" not in record or record.keys() - fields:
+        raise TypeError(
+            f"cannot write record {index}, {record!r:.200}: pass a dict with value, and optionally "
+            "key, headers, partition and timestamp"
+        )
+
+
+def encode_record(record: NewRecord, *, readable: bool) -> dict[str, object]:
+    """Convert a record for the control API."""
+    timestamp = record.get("timestamp")
+    if isinstance(timestamp, datetime):
+        timestamp = round(timestamp.timestamp() * 1000)
+    return {
+        **_data_field("key", record.get("key"), readable=readable),
+        **_data_field("value", record["value"], readable=readable),
+        "headerList": [
+            {"name": name, "valueBase64": data} for name, data in encode_headers(record)
+        ],
+        "partition": record.get("partition"),
+        "timestamp": timestamp,
+    }
+
+
+def encode_headers(record: NewRecord) -> list[tuple[str, str | None]]:
+    """Return the names of a record's headers, with their values in Base64."""
+    headers = record.get("headers") or ()
+    pairs = headers.items() if isinstance(headers, Mapping) else headers
+    return [(name, encode(data)) for name, data in pairs]
+
+
+def _data_field(name: str, data: object, *, readable: bool) -> dict[str, object]:
     """Return the field of a key or a value for the control API."""
     if readable and not isinstance(data, (bytes, bytearray, memoryview)):
         return {name: data}

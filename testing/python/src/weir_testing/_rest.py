@@ -1,17 +1,22 @@
 """Creates topics, and writes and reads records, through the REST proxy of the broker."""
 
+import json
 import time
 import uuid
 from collections.abc import Iterable, Iterator, Mapping
+from itertools import batched
 from typing import Any
 from urllib.parse import quote
 
 from weir_testing._errors import WeirError
-from weir_testing._http import request
-from weir_testing._records import Record, Written, decode, encode
+from weir_testing._http import request, send
+from weir_testing._records import NewRecord, Record, Written, decode, encode, encode_headers
 
 _CONSUMER = "application/vnd.kafka.v2+json"
 _BINARY = "application/vnd.kafka.binary.v2+json"
+
+# The proxy reads only so many records ahead of its responses, which are read after the request.
+_MAX_RECORDS = 1000
 
 
 class RestProxy:
@@ -27,29 +32,17 @@ class RestProxy:
         body = {"topic_name": name, "partitions_count": partitions, "configs": configs}
         request("POST", f"{self._cluster_url()}/topics", body)
 
-    def produce(
-        self,
-        topic: str,
-        value: object,
-        key: object,
-        headers: Iterable[tuple[str, object]],
-        partition: int | None,
-    ) -> Written:
-        """Write a record."""
-        record: dict[str, Any] = {
-            "headers": [{"name": name, "value": encode(data)} for name, data in headers]
-        }
-        if value is not None:
-            record["value"] = {"type": "BINARY", "data": encode(value)}
-        if key is not None:
-            record["key"] = {"type": "BINARY", "data": encode(key)}
-        if partition is not None:
-            record["partition_id"] = partition
+    def produce(self, topic: str, records: Iterable[NewRecord]) -> list[Written]:
+        """Write records, and return their positions in the same order."""
+        lines = [json.dumps(_encode_record(record)) for record in records]
         url = f"{self._cluster_url()}/topics/{quote(topic, '')}/records"
-        answer = request("POST", url, record)
-        if answer["error_code"] != 200:
-            raise WeirError(f"{topic}: {answer['message']}")
-        return Written(answer["partition_id"], answer["offset"])
+        written: list[Written] = []
+        for batch in batched(lines, _MAX_RECORDS, strict=False):
+            for result in map(json.loads, send("POST", url, "\n".join(batch)).splitlines()):
+                if result["error_code"] != 200:
+                    raise WeirError(f"{topic}: record {len(written)}: {result['message']}")
+                written.append(Written(result["partition_id"], result["offset"]))
+        return written
 
     def wait_for_records(self, topic: str, count: int, timeout: float) -> list[Record]:
         """Read a topic until it has enough records. If count is not 0, it need not exist yet."""
@@ -114,3 +107,15 @@ class RestProxy:
         if not self._cluster:
             self._cluster = request("GET", f"{self._url}/v3/clusters")["data"][0]["cluster_id"]
         return f"{self._url}/v3/clusters/{self._cluster}"
+
+
+def _encode_record(record: NewRecord) -> dict[str, Any]:
+    body: dict[str, Any] = {
+        "headers": [{"name": name, "value": data} for name, data in encode_headers(record)]
+    }
+    for field in "key", "value":
+        if (data := record.get(field)) is not None:
+            body[field] = {"type": "BINARY", "data": encode(data)}
+    if (partition := record.get("partition")) is not None:
+        body["partition_id"] = partition
+    return body
