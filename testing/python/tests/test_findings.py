@@ -48,7 +48,7 @@ def test_own(kafka_broker):
     result = pytester.runpytest_subprocess("-rA")
     result.assert_outcomes(passed=1, failed=2)
     text = result.stdout.str()
-    assert text.count("- summary of the Kafka broker -") == 2  # both tests have the shared broker
+    assert text.count("- summary of the Kafka broker -") == 2  # both tests have kafka_broker
     assert 'notice starts-at-end (group "billing", topic "orders"): The group had no' in text
     assert "finding=starts-at-end group=own" in text  # in the log, because the broker has ended
     assert text.count("missing-topic") == 2  # a fact, which the broker does not log

@@ -5,20 +5,13 @@ import pytest
 
 from weir_testing import Weir
 
-broker_each = """
-import os
-
-def test_{name}(kafka_broker):
-    assert kafka_broker.records(kafka_broker.create_topic("orders")) == []
-"""
-
 
 @pytest.fixture(autouse=True)
 def own_broker(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.delenv("WEIR_ADDRESSES", raising=False)
 
 
-def test_each_test_has_an_empty_broker(pytester: pytest.Pytester) -> None:
+def test_a_shared_broker_is_reset(pytester: pytest.Pytester) -> None:
     pytester.makepyfile(
         """
         def test_first(kafka_server, kafka_broker, kafka_topic):
@@ -31,6 +24,23 @@ def test_each_test_has_an_empty_broker(pytester: pytest.Pytester) -> None:
         """
     )
     pytester.runpytest_subprocess().assert_outcomes(passed=2)
+
+
+def test_older_pytest(pytester: pytest.Pytester, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Leave only the names that pytest 5 has too."""
+    monkeypatch.setenv("PYTEST_DISABLE_PLUGIN_AUTOLOAD", "1")
+    script = """
+        import sys, types, pytest
+
+        old = sys.modules["pytest"] = types.ModuleType("pytest")
+        for name in "fixture", "hookimpl", "Collector", "Item", "Session", "UsageError":
+            setattr(old, name, getattr(pytest, name))
+        from weir_testing import plugin
+        sys.modules["pytest"] = pytest
+        sys.exit(pytest.main([], [plugin]))
+        """
+    pytester.makepyfile("def test_plain(): pass")
+    pytester.runpython(pytester.makepyfile(script=script)).assert_outcomes(passed=1)
 
 
 def test_settings(pytester: pytest.Pytester, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -82,7 +92,7 @@ def test_failed_test_shows_the_log(pytester: pytest.Pytester) -> None:
     result.assert_outcomes(failed=3)
     result.stdout.re_match_lines_random([".*_ test_fixture _.*", ".*log of the Kafka broker.*"])
     text = result.stdout.str()
-    assert text.count("ready: broker") == 2
+    assert text.count("ready: broker") == 3
 
 
 def test_workers_have_a_broker_each(pytester: pytest.Pytester) -> None:

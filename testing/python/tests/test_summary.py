@@ -40,7 +40,9 @@ def test_one_summary(pytester: pytest.Pytester, test: str) -> None:
     assert [text.count(part) for part in ("Clients: none", "value tea", "level=INFO")] == [1, 1, 1]
 
 
-@pytest.mark.parametrize("arguments", ["-k test_fixture", "-k test_own", "-k test_fixture -n 1"])
+@pytest.mark.parametrize(
+    "arguments", ["-k test_fixture", "-k test_own", "-k test_fixture -n 1 -o kafka_reuse=true"]
+)
 def test_keep_failed(arguments: str) -> None:
     with subprocess.Popen(
         [sys.executable, "-m", "pytest", *arguments.split()],
