@@ -4,17 +4,28 @@ import json
 import threading
 from typing import Any
 
-from confluent_kafka import Consumer, Producer
+from confluent_kafka import Consumer, KafkaError, KafkaException, Producer
 
 TOPICS = ["orders", "payments"]
 
+#: The events of each order, by topic. It stands in for a database, so it outlives the service.
+type Database = dict[bytes | None, dict[str, Any]]
 
-def run(bootstrap_servers: str, stop: threading.Event) -> None:
-    """Process records until stop is set."""
+
+def run(bootstrap_servers: str, database: Database, stop: threading.Event) -> None:
+    """Process records until stop is set, or a write fails."""
     address = {"bootstrap.servers": bootstrap_servers}
-    producer = Producer(address)
-    consumer = Consumer({**address, "group.id": "shipping", "auto.offset.reset": "earliest"})
-    pending: dict[bytes | None, dict[str, Any]] = {}  # a real service keeps this in a database
+    producer = Producer({**address, "delivery.timeout.ms": 30_000})
+    consumer = Consumer(
+        {
+            **address,
+            "group.id": "shipping",
+            "auto.offset.reset": "earliest",
+            # By default, the timer and close() also commit a record that is not processed yet.
+            "enable.auto.offset.store": False,
+            "auto.commit.interval.ms": 100,
+        }
+    )
     try:
         consumer.subscribe(TOPICS)
         while not stop.is_set():
@@ -28,16 +39,26 @@ def run(bootstrap_servers: str, stop: threading.Event) -> None:
             try:
                 event = json.loads(value or b"")
             except ValueError as reason:
-                producer.produce("shipping.DLT", value, key, headers={"error": str(reason)})
+                headers = {"error": str(reason)}
+                write(producer, "shipping.DLT", key=key, value=value, headers=headers)
             else:
-                parts = pending.setdefault(key, {})
+                parts = database.setdefault(key, {})  # they stay, for a redelivered record
                 parts[str(message.topic())] = event
                 if len(parts) == len(TOPICS):
-                    producer.produce("shipments", json.dumps(shipment(pending.pop(key))), key)
-            if producer.flush(30):
-                raise TimeoutError("cannot write the result")
+                    write(producer, "shipments", key=key, value=json.dumps(shipment(parts)))
+            consumer.store_offsets(message)
     finally:
         consumer.close()
+        producer.close()
+
+
+def write(producer: Producer, topic: str, **record: Any) -> None:
+    """Return when the broker has stored a record. flush() alone does not report a failure."""
+    errors: list[KafkaError | None] = []
+    producer.produce(topic, **record, on_delivery=lambda error, _: errors.append(error))
+    producer.flush()
+    if errors[0]:
+        raise KafkaException(errors[0])
 
 
 def shipment(parts: dict[str, Any]) -> dict[str, Any]:
