@@ -1,27 +1,12 @@
 import { Agent, request } from "node:http";
 import { Agent as SecureAgent } from "node:https";
 import { text } from "node:stream/consumers";
-import { scheduler } from "node:timers/promises";
 
 // An agent of its own connects directly, also if variables such as HTTP_PROXY name a proxy, which
-// does not know the addresses of this machine. Idle connections do not keep Node running.
+// does not know the addresses of this machine. Idle connections do not keep Node running, and the
+// agent skips those that the broker has closed. A failed request is not repeated: it may have written.
 const plain = new Agent({ keepAlive: true });
 const secure = new SecureAgent({ keepAlive: true });
-
-/**
- * Drops the idle connections that the broker has closed, because a failed request is never repeated: it may have
- * written records. Node does not notice them while it is blocked, such as in a debugger.
- */
-async function dropClosed(agent: Agent): Promise<void> {
-  // Only the second turn is certain to follow a poll for I/O. Fake timers do not replace this function.
-  await scheduler.yield();
-  await scheduler.yield();
-  for (const socket of Object.values(agent.freeSockets).flat()) {
-    if (socket && !socket.readable) {
-      socket.destroy();
-    }
-  }
-}
 
 /** The broker has given up waiting. */
 export class TimedOut extends Error {}
@@ -34,10 +19,9 @@ export async function send(
   { type = "application/json", accept = "*/*", timeout = 0, lines = false } = {},
 ): Promise<unknown> {
   const payload = lines ? (body as unknown[]).map((line) => JSON.stringify(line)).join("\n") : JSON.stringify(body);
-  const agent = url.startsWith("https:") ? secure : plain;
-  await dropClosed(agent);
   const [status, answer] = await new Promise<[number, string]>((resolve, reject) => {
     const headers = body === undefined ? { accept } : { accept, "content-type": type };
+    const agent = url.startsWith("https:") ? secure : plain;
     const call = request(url, { method, agent, headers }, (response) => {
       text(response).then((all) => {
         resolve([response.statusCode ?? 0, all]);

@@ -17,7 +17,6 @@ test("calls share a connection, replace a closed one, and never repeat a write",
   await once(server.listen(0, "127.0.0.1"), "listening");
   t.after(() => server.close());
   const weir = Weir.connect({ bootstrap_servers: "unused", control_url: `http://127.0.0.1:${server.address().port}` });
-  t.mock.timers.enable();
 
   await weir.produce("orders", "tea");
   await weir.produce("orders", "tea");
