@@ -21,7 +21,15 @@ static AGENT: LazyLock<Agent> = LazyLock::new(|| {
 /// Sends a request, and returns the JSON of the response.
 pub fn send(request: Builder, body: &str, timeout: Duration) -> Result<Value> {
     let exchange = || -> std::result::Result<_, ureq::Error> {
-        let request = AGENT.configure_request(request.body(body)?).timeout_global(Some(timeout));
+        // For a global timeout, ureq would start a thread in each request.
+        let limit = Some(timeout);
+        let request = AGENT
+            .configure_request(request.body(body)?)
+            .timeout_connect(limit)
+            .timeout_send_request(limit)
+            .timeout_send_body(limit)
+            .timeout_recv_response(limit)
+            .timeout_recv_body(limit);
         let mut response = AGENT.run(request.build())?;
         // Without with_config, the limit would be 10 MB.
         Ok((response.status(), response.body_mut().with_config().read_to_vec()?))
