@@ -14,11 +14,13 @@ import java.util.Set;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
 
 /** A process that ends when its standard input is closed, also if the JVM is killed. */
 final class BrokerProcess {
   private static final int LINES_KEPT = 10_000;
   private static final int STOP_SECONDS = 10;
+  private static final AtomicBoolean HAS_SHOWN_NOTICE = new AtomicBoolean();
 
   private final Process process;
   private final Thread reader;
@@ -44,14 +46,16 @@ final class BrokerProcess {
   private void dropSettings(Map<String, String> environment) {
     Set<String> names = new TreeSet<>(environment.keySet());
     names.removeIf(name -> !name.matches("(KAFKA|WEIR)_.*|CLUSTER_ID"));
-    names.removeAll(Set.of("WEIR_BINARY", "WEIR_ADDRESSES", "WEIR_KEEP_FAILED"));
+    names.removeAll(Set.of("WEIR_BINARY", "WEIR_ADDRESSES", "WEIR_KEEP_FAILED", "WEIR_TEST_TIMING"));
     if (!names.isEmpty()) {
       names.forEach(environment::remove);
       String notice =
           "weir-testing: the broker does not get the variables " + String.join(", ", names)
               + "; to pass them, use the option inheritEnv";
       log.add(notice);
-      System.err.println(notice);
+      if (!HAS_SHOWN_NOTICE.getAndSet(true)) { // it is the same for each test's broker
+        System.err.println(notice);
+      }
     }
   }
 

@@ -8,7 +8,7 @@ import java.time.Instant;
 
 /** A record for {@link Weir#produce(NewRecord)}. Keys and values can be null. */
 public final class NewRecord {
-  private final String topic;
+  final String topic;
   private final JsonArray headers = new JsonArray();
   private final JsonObject readable = new JsonObject();
   private byte[] key;
@@ -89,7 +89,12 @@ public final class NewRecord {
     return this;
   }
 
-  JsonObject request() {
+  /** Returns the fields that all records of a request have in common. */
+  JsonObject target() {
+    return Control.fields("topic", topic, "partitioner", partitioner, "form", readable.size() > 0 ? "readable" : null);
+  }
+
+  JsonObject forControl() {
     JsonObject record =
         Control.fields(
             "key_base64", key,
@@ -101,11 +106,17 @@ public final class NewRecord {
       record.add("value", JsonNull.INSTANCE);
     }
     readable.entrySet().forEach(field -> record.add(field.getKey(), field.getValue()));
-    JsonArray records = new JsonArray();
-    records.add(record);
-    String form = readable.size() > 0 ? "readable" : null;
-    JsonObject request = Control.fields("topic", topic, "partitioner", partitioner, "form", form);
-    request.add("records", records);
-    return request;
+    return record;
+  }
+
+  JsonObject forRestProxy() {
+    if (headers.size() > 0 || readable.size() > 0 || timestamp != null || partition != null || partitioner != null) {
+      throw Weir.needsControl("a record with more than a plain key and value");
+    }
+    JsonObject record = Control.fields("key", key, "value", value);
+    if (value == null) {
+      record.add("value", JsonNull.INSTANCE);
+    }
+    return record;
   }
 }

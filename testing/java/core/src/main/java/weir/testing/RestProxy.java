@@ -37,15 +37,21 @@ final class RestProxy {
     Http.send("POST", clusterUrl() + "/topics", body, Http.JSON);
   }
 
-  void produce(String topic, byte[] key, byte[] value) {
+  List<Written> produce(String topic, List<NewRecord> records) {
+    JsonArray encoded = new JsonArray();
+    records.forEach(record -> encoded.add(record.forRestProxy()));
     JsonObject body = new JsonObject();
-    addData(body, "key", key);
-    addData(body, "value", value);
-    String records = clusterUrl() + "/topics/" + URLEncoder.encode(topic, UTF_8) + "/records";
-    JsonObject answer = Http.send("POST", records, body, Http.JSON).getAsJsonObject();
-    if (answer.get("error_code").getAsInt() != 200) {
-      throw new WeirException(topic + ": " + answer.get("message").getAsString());
-    }
+    body.add("records", encoded);
+    JsonElement response = Http.send("POST", url + "/topics/" + URLEncoder.encode(topic, UTF_8), body, BINARY);
+    return Control.list(
+        response.getAsJsonObject(),
+        "offsets",
+        result -> {
+          if (Control.has(result, "error")) {
+            throw new WeirException(topic + ": " + result.get("error").getAsString());
+          }
+          return new Written(result);
+        });
   }
 
   /** Reads a topic until it has enough records. If count is not 0, it need not exist yet. */
@@ -156,12 +162,6 @@ final class RestProxy {
       object.addProperty(pairs[i], pairs[i + 1]);
     }
     return object;
-  }
-
-  private static void addData(JsonObject record, String name, byte[] data) {
-    if (data != null) {
-      record.add(name, object("type", "BINARY", "data", Base64.getEncoder().encodeToString(data)));
-    }
   }
 
   private static byte[] data(JsonElement text) {

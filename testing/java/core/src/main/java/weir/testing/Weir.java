@@ -2,6 +2,7 @@ package weir.testing;
 
 import static weir.testing.Control.fields;
 
+import com.google.gson.JsonArray;
 import com.google.gson.JsonObject;
 import com.google.gson.JsonParseException;
 import com.google.gson.JsonParser;
@@ -123,14 +124,19 @@ public final class Weir implements AutoCloseable {
     return quickConsumerConfig("classic");
   }
 
-  /** Like {@link #quickConsumerConfig()}, for this {@code group.protocol}, which the map does not set. */
+  /**
+   * Like {@link #quickConsumerConfig()}, for this {@code group.protocol}, which the map does not set.
+   * Only the classic protocol gets quicker commits.
+   */
   public static Map<String, Object> quickConsumerConfig(String groupProtocol) {
     Map<String, Object> config = new TreeMap<>();
-    config.put("auto.commit.interval.ms", "100");
     config.put("metadata.max.age.ms", "100");
     config.put("retry.backoff.ms", "10"); // a KIP-848 consumer waits for it while it joins
-    if (groupProtocol.equalsIgnoreCase("classic")) { // KIP-848 and share consumers reject it
-      config.put("heartbeat.interval.ms", "100");
+    if (groupProtocol.equalsIgnoreCase("classic")) {
+      config.put("heartbeat.interval.ms", "100"); // KIP-848 and share consumers reject it
+      // A classic consumer commits in poll(), before it takes the next records. A KIP-848 consumer's
+      // background thread can commit the records that poll() has just returned.
+      config.put("auto.commit.interval.ms", "100");
     }
     return config;
   }
@@ -195,20 +201,45 @@ public final class Weir implements AutoCloseable {
 
   /** Writes a record. The key and the value can be null. */
   public void produce(String topic, byte[] key, byte[] value) {
-    if (control != null) {
-      produce(NewRecord.to(topic).key(key).value(value));
-    } else {
-      rest().produce(topic, key, value);
-    }
+    produce(NewRecord.to(topic).key(key).value(value));
   }
 
   /** Writes a record, which can have headers, a timestamp and a partition. */
   public Written produce(NewRecord record) {
-    JsonObject response = control("produce(NewRecord)").call("records/write", record.request());
+    return produceMany(List.of(record)).get(0);
+  }
+
+  /**
+   * Writes records, and returns their partitions and offsets in the same order. It takes one
+   * request, and a further one wherever the topic, the partitioner or the use of JSON changes.
+   */
+  public List<Written> produceMany(List<NewRecord> records) {
+    List<NewRecord> all = List.copyOf(records);
+    List<Written> written = new ArrayList<>();
+    int start = 0;
+    for (int end = 1; end <= all.size(); end++) {
+      if (end == all.size() || !all.get(end).target().equals(all.get(start).target())) {
+        written.addAll(write(all.subList(start, end)));
+        start = end;
+      }
+    }
+    return written;
+  }
+
+  /** Writes records that have the same target. */
+  private List<Written> write(List<NewRecord> records) {
+    if (control == null) {
+      return rest().produce(records.get(0).topic, records);
+    }
+    JsonArray encoded = new JsonArray();
+    records.forEach(record -> encoded.add(record.forControl()));
+    JsonObject request = records.get(0).target();
+    request.add("records", encoded);
+    JsonObject response = control.call("records/write", request);
     if (Control.has(response, "warnings")) {
       response.getAsJsonArray("warnings").forEach(text -> System.err.println("weir-testing: " + text.getAsString()));
     }
-    return Control.list(response, "records", Written::new).get(0);
+    return Control.list(response, "records", Written::new);
   }
 
   /** Returns the committed records of a topic, by partition and offset. */
@@ -406,7 +437,7 @@ public final class Weir implements AutoCloseable {
       return arguments("--nodes", Integer.toString(number));
     }
 
-    /** Sets a setting of the broker, such as {@code num.partitions}. */
+    /** Sets a config of the broker, such as {@code num.partitions}. An unknown name fails the start. */
     public Builder setting(String name, Object value) {
       if (value == null || value instanceof Collection || value instanceof Map || value instanceof Object[]) {
         System.err.println("weir-testing: " + name + " must be a string, a number or a boolean, not " + value);

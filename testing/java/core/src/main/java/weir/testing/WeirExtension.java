@@ -1,23 +1,41 @@
 package weir.testing;
 
+import java.lang.reflect.Field;
+import java.lang.reflect.Method;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.TestTemplate;
 import org.junit.jupiter.api.extension.AfterAllCallback;
 import org.junit.jupiter.api.extension.AfterEachCallback;
 import org.junit.jupiter.api.extension.AfterTestExecutionCallback;
 import org.junit.jupiter.api.extension.BeforeAllCallback;
 import org.junit.jupiter.api.extension.BeforeEachCallback;
+import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.extension.ExtensionContext;
 import org.junit.jupiter.api.extension.ExtensionContext.Namespace;
 import org.junit.jupiter.api.extension.ExtensionContext.Store;
 import org.junit.jupiter.api.extension.ParameterContext;
 import org.junit.jupiter.api.extension.ParameterResolver;
+import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.parallel.ExecutionMode;
 import org.junit.platform.commons.support.AnnotationSupport;
+import org.junit.platform.commons.support.HierarchyTraversalMode;
+import org.junit.platform.commons.support.ReflectionSupport;
 import org.opentest4j.TestAbortedException;
 
-/** Starts and stops the brokers of {@link WeirTest}. */
+/**
+ * Starts and stops the brokers of {@link WeirTest}. A test and its application are never on
+ * different brokers, because of these invariants:
+ *
+ * <ol>
+ *   <li>A class that hands out a broker outside a test is marked as sharing, with its nested classes.
+ *   <li>A test decides once whether it shares. It has its own broker only if its class has no mark.
+ *   <li>The shared broker is stored in the context of its {@link #owner}, whichever class has the mark.
+ * </ol>
+ */
 final class WeirExtension
     implements BeforeAllCallback,
         AfterAllCallback,
@@ -25,19 +43,74 @@ final class WeirExtension
         AfterTestExecutionCallback,
         AfterEachCallback,
         ParameterResolver {
+  private static final String SPRING = "org.springframework.test.context.junit.jupiter.SpringExtension";
+  private static final String SHARES = "shares";
+
   @WeirTest
   private static final class Defaults {}
 
+  /** Stops a broker with its context, also that of a skipped test, for which no callback runs. */
+  @SuppressWarnings("deprecation") // before 5.13, JUnit closes only a CloseableResource
+  private static final class Running implements Store.CloseableResource, AutoCloseable {
+    final Weir kafka;
+
+    Running(WeirTest options) {
+      kafka = open(options);
+      Findings.forget(kafka.controlUrl()); // only its own tests show the summary of a broker
+    }
+
+    @Override
+    public void close() {
+      kafka.close();
+    }
+  }
+
   WeirExtension() {}
+
+  /** Gives a constructor the broker of its test. Before 5.12, JUnit passes the class's context. */
+  @Override
+  public ExtensionContextScope getTestInstantiationExtensionContextScope(ExtensionContext root) {
+    return ExtensionContextScope.TEST_METHOD;
+  }
 
   @Override
   public void beforeAll(ExtensionContext context) {
-    broker(context);
+    WeirTest options = options(annotated(context).orElseThrow());
+    if (options.reuse()
+        || !options.reset()
+        || options.resetAllMembers()
+        || System.getenv("WEIR_ADDRESSES") != null
+        || lineage(context).flatMap(c -> c.getTestClass().stream()).anyMatch(WeirExtension::usesSpring)
+        || getsBrokerAfterTests(context.getRequiredTestClass())) {
+      broker(context);
+    }
+  }
+
+  private static boolean usesSpring(Class<?> type) {
+    Stream<Class<?>> declared =
+        AnnotationSupport.findRepeatableAnnotations(type, ExtendWith.class).stream().flatMap(e -> Stream.of(e.value()));
+    Stream<Class<?>> registered =
+        AnnotationSupport.findAnnotatedFields(type, RegisterExtension.class).stream().map(Field::getType);
+    return Stream.concat(declared, registered)
+        .flatMap(extension -> Stream.<Class<?>>iterate(extension, c -> c != null, Class::getSuperclass))
+        .anyMatch(extension -> extension.getName().equals(SPRING));
+  }
+
+  /** Finds the injections that would mark the class only when its tests have already run. */
+  private static boolean getsBrokerAfterTests(Class<?> type) {
+    return ReflectionSupport.findMethods(type, WeirExtension::runsAfterTests, HierarchyTraversalMode.TOP_DOWN).stream()
+        .anyMatch(method -> List.of(method.getParameterTypes()).contains(Weir.class));
+  }
+
+  private static boolean runsAfterTests(Method method) {
+    return AnnotationSupport.isAnnotated(method, AfterAll.class)
+        || Stream.of(method.getAnnotations()) // by name, because JUnit has it only from 5.13 on
+            .anyMatch(a -> a.annotationType().getSimpleName().equals("AfterParameterizedClassInvocation"));
   }
 
   @Override
   public void afterAll(ExtensionContext context) {
-    Weir own = store(context).remove(Weir.class, Weir.class);
+    Running own = store(context).remove(Running.class, Running.class);
     if (own != null) {
       own.close();
     }
@@ -45,10 +118,14 @@ final class WeirExtension
 
   @Override
   public void beforeEach(ExtensionContext context) {
+    Weir kafka = broker(context);
+    if (!shares(context)) {
+      store(context).put(Fault.class, List.of());
+      return;
+    }
     if (context.getExecutionMode() == ExecutionMode.CONCURRENT) {
       return; // other tests are using the broker, so its faults are checked after the class
     }
-    Weir kafka = broker(context);
     WeirTest options = options(annotated(context).orElseThrow());
     if (options.reset() && kafka.canReset()) {
       if (options.resetAllMembers()) {
@@ -72,9 +149,10 @@ final class WeirExtension
 
   /** Prints the log and the summary, once for each test. */
   private static void report(ExtensionContext context, Throwable cause) {
-    if (store(context).get(Finding.class) == null) {
+    Running running = store(scope(context)).get(Running.class, Running.class);
+    if (running != null && store(context).get(Finding.class) == null) {
       store(context).put(Finding.class, true);
-      Weir kafka = broker(context);
+      Weir kafka = running.kafka;
       String url = kafka.controlUrl();
       String summary = Findings.summary(url);
       System.err.print("log of the Kafka broker:\n" + Findings.brief(kafka.log() + "\n") + summary);
@@ -114,17 +192,32 @@ final class WeirExtension
     return broker(context);
   }
 
-  /** Starts the broker at its first use: with PER_CLASS, the constructor runs before beforeAll. */
+  /** Starts the broker at its first use: a constructor runs before beforeAll or beforeEach. */
   private static Weir broker(ExtensionContext context) {
-    ExtensionContext owner = owner(annotated(context).orElseThrow());
-    return store(owner).getOrComputeIfAbsent(Weir.class, key -> openUnwatched(options(owner)), Weir.class);
+    WeirTest options = options(owner(context));
+    return store(scope(context)).getOrComputeIfAbsent(Running.class, key -> new Running(options), Running.class).kafka;
   }
 
-  /** Only the tests of its own class show the summary of a broker. */
-  private static Weir openUnwatched(WeirTest options) {
-    Weir kafka = open(options);
-    Findings.forget(kafka.controlUrl());
-    return kafka;
+  /** Returns the context that stores the broker. Outside a test, it marks the class as sharing. */
+  private static ExtensionContext scope(ExtensionContext context) {
+    Optional<ExtensionContext> test = lineage(context).filter(WeirExtension::isTest).findFirst();
+    if (test.isPresent()) {
+      return shares(test.get()) ? owner(context) : test.get();
+    }
+    marks(lineage(context).filter(c -> c.getTestMethod().isEmpty()).findFirst().orElseThrow()).put(SHARES, true);
+    return owner(context);
+  }
+
+  /** A template's own context, in which factories of arguments run, is the parent of its tests. */
+  private static boolean isTest(ExtensionContext context) {
+    return context.getTestMethod().isPresent()
+        && (!AnnotationSupport.isAnnotated(context.getTestMethod(), TestTemplate.class)
+            || context.getParent().flatMap(ExtensionContext::getTestMethod).isPresent());
+  }
+
+  private static boolean shares(ExtensionContext test) {
+    boolean isMarked = marks(test).get(SHARES) != null;
+    return store(test).getOrComputeIfAbsent(SHARES, key -> isMarked, Boolean.class);
   }
 
   private static Weir open(WeirTest options) {
@@ -157,8 +250,14 @@ final class WeirExtension
     return context.getStore(Namespace.create(WeirExtension.class, context.getUniqueId()));
   }
 
-  /** Returns the class whose broker an annotated class uses: itself or an enclosing one. */
-  private static ExtensionContext owner(ExtensionContext annotated) {
+  /** Returns a store that inherits the values of the enclosing contexts with the same owner. */
+  private static Store marks(ExtensionContext context) {
+    return context.getStore(Namespace.create(WeirTest.class, owner(context).getUniqueId()));
+  }
+
+  /** Returns the class whose broker options apply: the annotated one or an enclosing one. */
+  private static ExtensionContext owner(ExtensionContext context) {
+    ExtensionContext annotated = annotated(context).orElseThrow();
     List<Object> wanted = brokerOptions(options(annotated));
     boolean isDefault = wanted.equals(brokerOptions(Defaults.class.getAnnotation(WeirTest.class)));
     return annotated
@@ -175,10 +274,12 @@ final class WeirExtension
 
   /** Returns the innermost context whose class has the annotation. */
   private static Optional<ExtensionContext> annotated(ExtensionContext context) {
-    if (options(context) != null) {
-      return Optional.of(context);
-    }
-    return context.getParent().flatMap(WeirExtension::annotated);
+    return lineage(context).filter(c -> options(c) != null).findFirst();
+  }
+
+  /** Returns a context and those that enclose it, from the inside out. */
+  private static Stream<ExtensionContext> lineage(ExtensionContext context) {
+    return Stream.iterate(context, c -> c != null, c -> c.getParent().orElse(null));
   }
 
   /** Returns the annotation of the context's own class, or null. */

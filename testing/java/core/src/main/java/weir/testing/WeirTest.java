@@ -8,10 +8,13 @@ import java.lang.annotation.Target;
 import org.junit.jupiter.api.extension.ExtendWith;
 
 /**
- * Gives a test class a Kafka broker. Its methods can have a parameter of type {@link Weir}.
+ * Gives each test a new Kafka broker. Constructors and methods can have a parameter of type {@link
+ * Weir}.
  *
- * <p>Each class has a broker of its own, so classes can run at the same time. A nested class
- * uses the broker of its enclosing class, unless its own annotation asks for other broker options.
+ * <p>The tests of a class share one broker instead with {@link #reuse}, {@link #resetAllMembers} or
+ * {@code reset = false}, with {@code WEIR_ADDRESSES}, with a Spring context, and if JUnit injects
+ * the broker outside a test, as into a method with {@code @BeforeAll}. A nested class shares with
+ * its enclosing class, unless its own annotation asks for other broker options.
  */
 @Target(ElementType.TYPE)
 @Retention(RetentionPolicy.RUNTIME)
@@ -36,13 +39,19 @@ public @interface WeirTest {
   /** Whether the broker reads settings from the variables {@code KAFKA_*} and {@code WEIR_*}. */
   boolean inheritEnv() default false;
 
-  /** Whether the reset also removes group members that are still connected. */
+  /**
+   * Whether the tests of the class share one broker, which is reset before each. Choose true if the
+   * application keeps the broker's address between tests.
+   */
+  boolean reuse() default false;
+
+  /** Like {@link #reuse}, and the reset also removes group members that are still connected. */
   boolean resetAllMembers() default false;
 
   /**
-   * Whether the broker loses all topics and records before each test. It never does so if the tests
-   * of the class run at the same time. Choose false if a method with {@code @BeforeAll} creates
-   * topics.
+   * Whether each test begins without the topics and records of others. With false, the tests share
+   * one broker; choose that if a method with {@code @BeforeAll} creates topics. A shared broker is
+   * never reset if the tests of the class run concurrently.
    */
   boolean reset() default true;
 }

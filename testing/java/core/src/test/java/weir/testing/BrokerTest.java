@@ -18,6 +18,9 @@ import java.util.List;
 import java.util.Map;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
+import org.apache.kafka.clients.admin.Admin;
+import org.apache.kafka.clients.admin.Config;
+import org.apache.kafka.common.config.ConfigResource;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
@@ -53,12 +56,17 @@ class BrokerTest {
   }
 
   @Test
-  void mistakenConfigWarns() {
+  void misspelledConfigFailsTheStart() {
+    assertContains("did you mean num.partitions?", message(Weir.builder().setting("num.partitons", 3)::start));
+  }
+
+  @Test
+  void toleratedMistakeWarns() {
     PrintStream before = System.err;
     ByteArrayOutputStream text = new ByteArrayOutputStream();
     System.setErr(new PrintStream(text, true));
     try {
-      Weir.builder().setting("num.partitons", 3).setting("broker.rack", null).start().close();
+      Weir.builder().arguments("--override", "num.partitons=3").setting("broker.rack", null).start().close();
     } finally {
       System.setErr(before);
     }
@@ -112,28 +120,41 @@ class BrokerTest {
         main.getName());
   }
 
-  /** A program that the next test runs with KAFKA_NUM_PARTITIONS=7. */
+  /** Runs a program, which must succeed, with further variables, and returns its output. */
+  static String runJava(Class<?> main, Map<String, String> variables) throws Exception {
+    ProcessBuilder java = java(main).redirectErrorStream(true);
+    java.environment().putAll(variables);
+    Process test = java.start();
+    String output = new String(test.getInputStream().readAllBytes());
+    assertEquals(0, test.waitFor(), output);
+    return output;
+  }
+
+  /** A program that the next test runs with KAFKA_NUM_PARTITIONS=7 and WEIR_TEST_TIMING=kafka. */
   static final class WithVariables {
-    public static void main(String[] args) {
+    public static void main(String[] args) throws Exception {
       NewRecord record = NewRecord.to("orders").partition(6);
       try (Weir plain = Weir.start();
-          Weir inheriting = Weir.builder().inheritEnv(true).start()) {
+          Weir inheriting = Weir.builder().inheritEnv(true).start();
+          Admin admin = Admin.create(plain.clientConfig())) {
         message(() -> plain.produce(record));
         inheriting.produce(record);
+        var broker = new ConfigResource(ConfigResource.Type.BROKER, "1");
+        Config config = admin.describeConfigs(List.of(broker)).all().get().get(broker);
+        assertEquals("3000", config.get("group.initial.rebalance.delay.ms").value());
       }
+      Weir.start().close();
     }
   }
 
   @Test
-  void brokerDoesNotGetTheVariablesOfTheApplication() throws Exception {
-    ProcessBuilder java = java(WithVariables.class).redirectErrorStream(true);
-    java.environment().putAll(Map.of("KAFKA_NUM_PARTITIONS", "7", "WEIR_TOKEN", "secret"));
-    Process test = java.start();
-    String output = new String(test.getInputStream().readAllBytes());
-    assertEquals(0, test.waitFor(), output);
+  void brokerGetsTheTimingButNotTheVariablesOfTheApplication() throws Exception {
+    var variables = Map.of("KAFKA_NUM_PARTITIONS", "7", "WEIR_TOKEN", "secret", "WEIR_TEST_TIMING", "kafka");
+    String output = runJava(WithVariables.class, variables);
+    assertEquals(1, output.lines().filter(line -> line.contains("does not get the variables")).count(), output);
     assertContains("KAFKA_NUM_PARTITIONS", output);
     assertContains("WEIR_TOKEN", output);
-    assertFalse(output.contains("secret"), output);
+    assertFalse(output.contains("secret") || output.contains("WEIR_TEST_TIMING"), output);
   }
 
   /** A program that the next test kills. */

@@ -57,6 +57,21 @@ class ControlTest {
   }
 
   @Test
+  void manyRecordsHaveResultsInTheirOrder(Weir kafka) {
+    kafka.createTopic("orders", 2);
+    List<NewRecord> records =
+        List.of(
+            NewRecord.to("orders").partition(1).value("tea"),
+            NewRecord.to("orders").partition(0).value("milk"),
+            NewRecord.to("orders").partition(1),
+            NewRecord.to("payments").value("5"),
+            NewRecord.to("orders").partition(0).value("jam"));
+    assertEquals("[1@0, 0@0, 1@1, 0@0, 0@1]", kafka.produceMany(records).toString());
+    assertEquals("[payments-0@0: null=5]", kafka.records("payments").toString());
+    assertEquals(List.of(), kafka.produceMany(List.of()));
+  }
+
+  @Test
   void readableRecords(Weir kafka) {
     String schema = "{'type':'record','name':'Order','fields':[{'name':'id','type':'long'}]}".replace('\'', '"');
     String url = kafka.schemaRegistryUrl() + "/subjects/orders-value/versions";
@@ -219,6 +234,11 @@ class ControlTest {
     old.produce("orders", "tea");
     KafkaRecord found = old.records("orders").get(0);
     assertEquals("tea", found.value());
+    List<NewRecord> more = List.of(NewRecord.to("orders").key("17"), NewRecord.to("orders").value(""));
+    assertEquals("[0@1, 0@2]", old.produceMany(more).toString());
+    assertEquals("[orders-0@1: 17=null, orders-0@2: null=]", kafka.records("orders").subList(1, 3).toString());
+    assertContains("Invalid topics", message(() -> old.produce("orders?", "tea")));
+    assertContains("no control_url", message(() -> old.produce(NewRecord.to("orders").header("a", "b"))));
     assertContains("topic missing", message(() -> old.records("missing")));
     assertContains("no control_url", message(found::headers));
     assertContains("no control_url", message(found::timestamp));

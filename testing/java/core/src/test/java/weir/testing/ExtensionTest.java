@@ -12,6 +12,7 @@ import java.lang.annotation.Retention;
 import java.lang.annotation.RetentionPolicy;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.List;
 import org.junit.jupiter.api.Assumptions;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Nested;
@@ -114,12 +115,18 @@ class ExtensionTest {
   }
 
   @WeirTest(reset = false)
-  static class UnusedFaults {
+  static class UnusedFaultOfTheClass extends UnusedFaults {
     @BeforeAll
     static void faultOfTheClassOutlivesItsTests(Weir kafka) {
       kafka.fault(ControlTest.unused());
     }
+  }
 
+  @WeirTest(reuse = true)
+  static class UnusedFaultsWithReuse extends UnusedFaults {}
+
+  @WeirTest
+  static class UnusedFaults {
     @Test
     void fails(Weir kafka) {
       kafka.fault(ControlTest.unused());
@@ -144,9 +151,20 @@ class ExtensionTest {
 
   @Test
   void faultThatNeverFiredFailsWhatHasAddedIt() {
-    var results = EngineTestKit.engine("junit-jupiter").selectors(selectClass(UnusedFaults.class)).execute();
-    results.testEvents().assertStatistics(all -> all.succeeded(1).failed(1).aborted(1));
-    results.containerEvents().assertStatistics(all -> all.failed(1));
+    for (Class<?> type : List.of(UnusedFaults.class, UnusedFaultsWithReuse.class, UnusedFaultOfTheClass.class)) {
+      var results = EngineTestKit.engine("junit-jupiter").selectors(selectClass(type)).execute();
+      results.testEvents().assertStatistics(all -> all.succeeded(1).failed(1).aborted(1));
+      results.containerEvents().assertStatistics(all -> all.failed(type == UnusedFaultOfTheClass.class ? 1 : 0));
+    }
+  }
+
+  @WeirTest(settings = "num.partitons=3")
+  static class Misspelled extends Failing {}
+
+  @Test
+  void misspelledConfigFailsTheTest() {
+    var results = EngineTestKit.engine("junit-jupiter").selectors(selectClass(Misspelled.class)).execute();
+    BrokerTest.assertContains("did you mean num.partitions?", results.testEvents().failed().list().toString());
   }
 
   @Test

@@ -65,6 +65,9 @@ class FindingsTest {
     }
   }
 
+  @WeirTest(reuse = true)
+  static class Reused extends Annotated {}
+
   static class Plain {
     @Test
     void fails() {
@@ -117,7 +120,7 @@ class FindingsTest {
   @Test
   void keepFailed() throws Exception {
     String java = Path.of(System.getProperty("java.home"), "bin", "java").toString();
-    for (Class<?> tests : List.of(Annotated.class, Shared.class)) {
+    for (Class<?> tests : List.of(Annotated.class, Reused.class, Shared.class)) {
       var command =
           new ProcessBuilder(java, "-cp", System.getProperty("java.class.path"), getClass().getName(), tests.getName());
       command.environment().put("WEIR_KEEP_FAILED", "1");

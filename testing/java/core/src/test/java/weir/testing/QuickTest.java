@@ -2,12 +2,16 @@ package weir.testing;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+import static weir.testing.BrokerTest.assertContains;
+import static weir.testing.BrokerTest.message;
 
 import com.sun.net.httpserver.HttpServer;
 import java.io.ByteArrayOutputStream;
 import java.io.PrintStream;
 import java.net.InetSocketAddress;
 import java.time.Duration;
+import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
@@ -16,6 +20,8 @@ import org.apache.kafka.clients.producer.KafkaProducer;
 import org.apache.kafka.common.serialization.StringDeserializer;
 import org.apache.kafka.common.serialization.StringSerializer;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 @WeirTest
 class QuickTest {
@@ -47,13 +53,37 @@ class QuickTest {
                     counter.waitHits(3, Control.TIMEOUT);
                   }
                 }
-                kafka.produce("orders", "tea");
-                kafka.group("billing").waitCaughtUp();
+                if (protocol.equals("classic")) {
+                  kafka.produce("orders", "tea");
+                  kafka.group("billing").waitCaughtUp();
+                }
               });
       while (!checked.isDone()) {
         consumer.poll(Duration.ofMillis(100));
       }
       checked.join();
+    }
+  }
+
+  /** The later records are already fetched, so poll() returns them before a background thread wakes up. */
+  @ParameterizedTest
+  @ValueSource(strings = {"classic", "consumer"})
+  void nothingIsCommittedWhileItsHandlerWorks(String protocol, Weir kafka) {
+    kafka.produceMany(Collections.nCopies(4, NewRecord.to("orders")));
+    Map<String, Object> config = kafka.clientConfig();
+    config.putAll(Map.of("group.id", "billing", "group.protocol", protocol, "auto.commit.interval.ms", 3_600_000));
+    config.putAll(Map.of("auto.offset.reset", "earliest", "max.poll.records", 1));
+    config.putAll(Weir.quickConsumerConfig(protocol));
+    config.remove("metadata.max.age.ms"); // after a refresh, poll() happens to wait for the background thread
+    try (var consumer = new KafkaConsumer<>(config, new StringDeserializer(), new StringDeserializer())) {
+      consumer.subscribe(List.of("orders"));
+      Group group = kafka.group("billing");
+      for (int processed = 0; processed < 4; processed++) {
+        assertEquals(1, consumer.poll(Duration.ofMinutes(1)).count());
+        assertContains("timed out", message(() -> group.waitCaughtUp(0, Duration.ofMillis(150))));
+        long committed = group.describe().partitions().get(0).committed().orElse(0);
+        assertTrue(committed <= processed, committed + " committed, " + processed + " processed");
+      }
     }
   }
 
