@@ -41,7 +41,8 @@ public abstract class Cluster implements AutoCloseable {
   /** Starts the brokers, and returns when clients can connect. */
   public void startup() {
     Weir.Builder brokers = Weir.builder().nodes(number);
-    settings.forEach(brokers::setting);
+    // As in Kafka, an unknown name must not fail the start.
+    settings.forEach((name, value) -> brokers.arguments("--override", name + "=" + value));
     kafka = brokers.start();
     RUNNING.put(kafka.bootstrapServers(), kafka);
   }

@@ -5,10 +5,14 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 
 import java.net.ConnectException;
 import java.net.Socket;
+import java.nio.file.Path;
 import java.time.Duration;
+import java.util.List;
 import java.util.Map;
+import org.apache.kafka.clients.admin.Admin;
 import org.apache.kafka.clients.consumer.Consumer;
 import org.apache.kafka.clients.producer.ProducerRecord;
+import org.apache.kafka.common.config.ConfigResource;
 import org.apache.kafka.common.serialization.StringDeserializer;
 import org.apache.kafka.common.serialization.StringSerializer;
 import org.junit.jupiter.api.Nested;
@@ -46,7 +50,7 @@ class EmbeddedKafkaTest {
   @EmbeddedKafka(
       topics = "orders",
       partitions = 3,
-      brokerProperties = "message.max.bytes=5000",
+      brokerProperties = {"message.max.bytes=5000", "unknown.config=1"},
       adminTimeout = 60)
   @Nested
   class OneBroker {
@@ -79,6 +83,39 @@ class EmbeddedKafkaTest {
     } finally {
       broker.destroy();
     }
+  }
+
+  /** The next test runs this with WEIR_TEST_TIMING=kafka. */
+  public static void main(String[] args) throws Exception {
+    var broker = new EmbeddedKafkaZKBroker(1);
+    broker.brokerProperties(Map.of("message.max.bytes", "5000", "unknown.config", "1"));
+    broker.afterPropertiesSet();
+    try (Cluster withoutSpring = new Cluster(1, Map.of()) {}) {
+      withoutSpring.startup();
+      String delay = "group.initial.rebalance.delay.ms";
+      assertEquals("3000", config(withoutSpring.bootstrapServers(), delay));
+      assertEquals("0", config(broker.getBrokersAsString(), delay)); // Spring sets it
+      assertEquals("5000", config(broker.getBrokersAsString(), "message.max.bytes"));
+    } finally {
+      broker.destroy();
+    }
+  }
+
+  private static String config(String bootstrapServers, String name) throws Exception {
+    try (Admin admin = Admin.create(Map.of("bootstrap.servers", bootstrapServers))) {
+      var node = new ConfigResource(ConfigResource.Type.BROKER, "1");
+      return admin.describeConfigs(List.of(node)).all().get().get(node).get(name).value();
+    }
+  }
+
+  @Test
+  void brokerGetsTheTimingAndItsProperties() throws Exception {
+    String java = Path.of(System.getProperty("java.home"), "bin", "java").toString();
+    var command = new ProcessBuilder(java, "-cp", System.getProperty("java.class.path"), getClass().getName());
+    command.environment().put("WEIR_TEST_TIMING", "kafka");
+    Process run = command.redirectErrorStream(true).start();
+    String output = new String(run.getInputStream().readAllBytes());
+    assertEquals(0, run.waitFor(), output);
   }
 
   @Test

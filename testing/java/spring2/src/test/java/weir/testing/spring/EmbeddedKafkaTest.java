@@ -5,9 +5,14 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 
 import java.net.ConnectException;
 import java.net.Socket;
+import java.nio.file.Path;
+import java.util.List;
 import java.util.Map;
+import org.apache.kafka.clients.admin.Admin;
+import org.apache.kafka.clients.admin.Config;
 import org.apache.kafka.clients.consumer.Consumer;
 import org.apache.kafka.clients.producer.ProducerRecord;
+import org.apache.kafka.common.config.ConfigResource;
 import org.apache.kafka.common.serialization.StringDeserializer;
 import org.apache.kafka.common.serialization.StringSerializer;
 import org.junit.jupiter.api.Nested;
@@ -41,7 +46,10 @@ class EmbeddedKafkaTest {
     }
   }
 
-  @EmbeddedKafka(topics = "orders", partitions = 3, brokerProperties = "message.max.bytes=5000")
+  @EmbeddedKafka(
+      topics = "orders",
+      partitions = 3,
+      brokerProperties = {"message.max.bytes=5000", "unknown.config=1"})
   @Nested
   class OneBroker {
     @Test
@@ -73,6 +81,31 @@ class EmbeddedKafkaTest {
     } finally {
       broker.destroy();
     }
+  }
+
+  /** The next test runs this with WEIR_TEST_TIMING=kafka. */
+  public static void main(String[] args) throws Exception {
+    var broker = new EmbeddedKafkaBroker(1);
+    broker.brokerProperties(Map.of("message.max.bytes", "5000", "unknown.config", "1"));
+    broker.afterPropertiesSet();
+    try (Admin admin = Admin.create(Map.of("bootstrap.servers", broker.getBrokersAsString()))) {
+      var node = new ConfigResource(ConfigResource.Type.BROKER, "1");
+      Config config = admin.describeConfigs(List.of(node)).all().get().get(node);
+      assertEquals("3000", config.get("group.initial.rebalance.delay.ms").value());
+      assertEquals("5000", config.get("message.max.bytes").value());
+    } finally {
+      broker.destroy();
+    }
+  }
+
+  @Test
+  void brokerGetsTheTimingAndItsProperties() throws Exception {
+    String java = Path.of(System.getProperty("java.home"), "bin", "java").toString();
+    var command = new ProcessBuilder(java, "-cp", System.getProperty("java.class.path"), getClass().getName());
+    command.environment().put("WEIR_TEST_TIMING", "kafka");
+    Process run = command.redirectErrorStream(true).start();
+    String output = new String(run.getInputStream().readAllBytes());
+    assertEquals(0, run.waitFor(), output);
   }
 
   @Test

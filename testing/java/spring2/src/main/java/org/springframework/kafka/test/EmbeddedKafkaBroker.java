@@ -160,8 +160,10 @@ public class EmbeddedKafkaBroker implements InitializingBean, DisposableBean {
     if (kafka != null) {
       return;
     }
-    Weir.Builder brokers = Weir.builder().nodes(count).setting("num.partitions", partitions);
-    settings.forEach(brokers::setting);
+    Weir.Builder brokers = Weir.builder().nodes(count);
+    settings.putIfAbsent("num.partitions", partitions);
+    // As in Kafka, an unknown name must not fail the start.
+    settings.forEach((name, value) -> brokers.arguments("--override", name + "=" + value));
     kafka = brokers.start();
     createTopics(newTopics(topics));
     System.setProperty(SPRING_EMBEDDED_KAFKA_BROKERS, getBrokersAsString());
