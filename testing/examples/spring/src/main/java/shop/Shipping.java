@@ -2,6 +2,7 @@ package shop;
 
 import java.util.HashMap;
 import java.util.Map;
+import java.util.Objects;
 import org.apache.kafka.clients.consumer.ConsumerRecord;
 import org.apache.kafka.common.TopicPartition;
 import org.springframework.boot.SpringApplication;
@@ -11,6 +12,7 @@ import org.springframework.kafka.annotation.KafkaListener;
 import org.springframework.kafka.core.KafkaTemplate;
 import org.springframework.kafka.listener.DeadLetterPublishingRecoverer;
 import org.springframework.kafka.listener.DefaultErrorHandler;
+import org.springframework.util.backoff.FixedBackOff;
 import tools.jackson.core.JacksonException;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
@@ -23,7 +25,7 @@ public class Shipping {
   private final KafkaTemplate<String, String> template;
   private final JsonMapper json;
 
-  /** The events by order id and topic. A real service keeps them in a database. */
+  /** The events by order id and topic. Their records are committed, so a real service keeps them in a database. */
   private final Map<String, Map<String, JsonNode>> pending = new HashMap<>();
 
   Shipping(KafkaTemplate<String, String> template, JsonMapper json) {
@@ -37,7 +39,7 @@ public class Shipping {
 
   @KafkaListener(topics = {"orders", "payments"}, groupId = "shipping")
   void receive(ConsumerRecord<String, String> record) {
-    JsonNode event = json.readTree(record.value());
+    JsonNode event = json.readValue(Objects.requireNonNullElse(record.value(), ""), JsonNode.class);
     Map<String, JsonNode> parts = pending.computeIfAbsent(record.key(), id -> new HashMap<>());
     parts.put(record.topic(), event);
     if (parts.size() == 2) {
@@ -50,7 +52,9 @@ public class Shipping {
   @Bean
   static DefaultErrorHandler deadLetters(KafkaTemplate<String, String> template) {
     var anyPartition = new TopicPartition("shipping.DLT", -1);
-    var handler = new DefaultErrorHandler(new DeadLetterPublishingRecoverer(template, (record, error) -> anyPartition));
+    var recoverer = new DeadLetterPublishingRecoverer(template, (record, error) -> anyPartition);
+    // By default, Spring gives up after ten attempts, and commits an order that has not shipped.
+    var handler = new DefaultErrorHandler(recoverer, new FixedBackOff(100, FixedBackOff.UNLIMITED_ATTEMPTS));
     handler.addNotRetryableExceptions(JacksonException.class);
     return handler;
   }

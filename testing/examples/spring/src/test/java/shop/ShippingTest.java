@@ -1,14 +1,20 @@
 package shop;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.util.List;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.springframework.beans.factory.annotation.Autowired;
 import org.springframework.boot.test.context.SpringBootTest;
 import org.springframework.context.annotation.Import;
+import org.springframework.kafka.config.KafkaListenerEndpointRegistry;
 import org.springframework.test.annotation.DirtiesContext;
+import weir.testing.Fault;
+import weir.testing.FaultSpec;
 import weir.testing.KafkaRecord;
 import weir.testing.Query;
 import weir.testing.Weir;
@@ -20,6 +26,7 @@ import weir.testing.spring.WeirConfiguration;
 @DirtiesContext(classMode = DirtiesContext.ClassMode.AFTER_EACH_TEST_METHOD)
 class ShippingTest {
   @Autowired Weir kafka;
+  @Autowired KafkaListenerEndpointRegistry listeners;
 
   @BeforeEach
   void createResultTopics() {
@@ -46,5 +53,23 @@ class ShippingTest {
     assertEquals("not JSON", dead.value());
     kafka.group("shipping").waitCaughtUp();
     assertEquals(List.of(), kafka.records("shipments"));
+  }
+
+  @ParameterizedTest
+  @CsvSource({"'{\"amount\": 5}', shipments", "not JSON, shipping.DLT", ", shipping.DLT"})
+  void inputIsCommittedOnlyWithItsOutput(String payment, String output) {
+    FaultSpec rejection = FaultSpec.on("Produce").topic(output).error("TOPIC_AUTHORIZATION_FAILED");
+    try (Fault fault = kafka.fault(rejection.times(FaultSpec.ALWAYS))) {
+      kafka.produce("orders", "17", "{\"item\": \"tea\"}");
+      kafka.produce("payments", "17", payment);
+      fault.waitHits(11); // more than Spring's default attempts
+      listeners.stop();
+      var partitions = kafka.group("shipping").describe().partitions();
+      assertTrue(partitions.stream().noneMatch(p -> p.topic().equals("payments") && p.caughtUp()));
+    }
+
+    listeners.start();
+    assertEquals("17", kafka.records(Query.of(output).count(1)).get(0).key());
+    kafka.group("shipping").waitCaughtUp();
   }
 }
