@@ -58,9 +58,11 @@ class ShippingTest {
   @ParameterizedTest
   @CsvSource({"'{\"amount\": 5}', shipments", "not JSON, shipping.DLT", ", shipping.DLT"})
   void inputIsCommittedOnlyWithItsOutput(String payment, String output) {
+    kafka.produce("orders", "17", "{\"item\": \"tea\"}");
+    kafka.group("shipping").topics("orders").waitCaughtUp(); // so that the payment causes the output
+
     FaultSpec rejection = FaultSpec.on("Produce").topic(output).error("TOPIC_AUTHORIZATION_FAILED");
     try (Fault fault = kafka.fault(rejection.times(FaultSpec.ALWAYS))) {
-      kafka.produce("orders", "17", "{\"item\": \"tea\"}");
       kafka.produce("payments", "17", payment);
       fault.waitHits(11); // more than Spring's default attempts
       listeners.stop();
