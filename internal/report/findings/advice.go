@@ -89,3 +89,21 @@ var (
 		aiokafka:   "AIOKafkaProducer",
 	}
 )
+
+// CommitAdvice says how a test gets a client's commits sooner. Most libraries commit in the background what they have
+// handed to the application, so a shorter interval alone would commit a record while its handler still works.
+func CommitAdvice(c Client, groupType string) string {
+	const reason = "A shorter commit interval alone would let a test pass while the handler still works, so "
+	switch library := c.library(); {
+	case c.Software == javaSoftware && groupType == "consumer": // its background thread commits
+		return reason + "set enable.auto.commit=false, and call commitSync() after processing"
+	case c.Software == javaSoftware || library == franzGo || library == sarama:
+		return "The test package's quick client configs shorten that wait"
+	case library == librdkafka:
+		return reason + "set enable.auto.offset.store=false, store each offset after processing (store_offsets), and then " +
+			"lower auto.commit.interval.ms"
+	case library == kafkaPython || library == aiokafka:
+		return reason + "set enable_auto_commit=False, and call commit() after processing"
+	}
+	return reason + "store or commit each offset after processing"
+}

@@ -39,12 +39,14 @@ const (
 	libraries
 )
 
+const javaSoftware = "apache-kafka-java"
+
 // signs are parts of the software names and default client ids of the libraries.
 var signs = []struct {
 	text string
 	library
 }{
-	{"apache-kafka-java", java}, {"rdkafka", librdkafka}, {"confluent-kafka", librdkafka},
+	{javaSoftware, java}, {"rdkafka", librdkafka}, {"confluent-kafka", librdkafka},
 	{"kafkajs", kafkaJS}, {"sarama", sarama}, {"kafka-python", kafkaPython}, {"aiokafka", aiokafka},
 }
 
@@ -60,6 +62,11 @@ func (c Client) library() library {
 		}
 	}
 	return java
+}
+
+// IsKnownToPoll reports whether the consumers of the library with this software name repeat a Fetch that returns nothing.
+func IsKnownToPoll(software string) bool {
+	return Client{Software: software}.library() != java || software == javaSoftware || software == "weir"
 }
 
 // IsLibrdkafka reports whether a client uses librdkafka, or one of its bindings.

@@ -19,8 +19,10 @@
 //     of its group.
 //   - repeated-delivery: a consumer has got the same uncommitted offset at least 3 times.
 //   - uncommitted-delivery: a member got a record at least findings.stall.ms ago, and has not committed since.
+//   - commit-off-by-one: a group's commits always stop at the offset of the newest record, instead of the next one.
 //   - nothing-committed: an assigned partition has records and no committed offset.
-//   - rejected-requests: in the last 10 minutes, the broker rejected a client's request or denied it access.
+//   - rejected-requests: in the last 10 minutes, the broker rejected a client's request or denied it access. The
+//     control API adds the rejections of the schema registry and the REST proxy since the last reset.
 //   - dropped-commit: a commit was not stored, because its offset is from before a reset.
 //   - mixed-partitioners: one key is in two partitions, but there are too few keys for the warning.
 package findings

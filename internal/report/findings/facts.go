@@ -17,6 +17,7 @@ const (
 	UnassignedPartitions Name = "unassigned-partitions"
 	RepeatedDelivery     Name = "repeated-delivery"
 	UncommittedDelivery  Name = "uncommitted-delivery"
+	CommitOffByOne       Name = "commit-off-by-one"
 	NothingCommitted     Name = "nothing-committed"
 	RejectedRequests     Name = "rejected-requests"
 	DroppedCommit        Name = "dropped-commit"
@@ -84,6 +85,7 @@ func (r *Rules) Facts(now time.Time, p Present) (all []Finding, overflowed bool)
 		r.addPending(l, g, answers)
 	}
 	r.addRepeats(l, answers)
+	r.addShortCommits(l)
 	r.addSplitKeys(l)
 	return slices.Collect(maps.Values(l.byKey)), l.overflowed || r.rejections.overflowed || r.drops.overflowed
 }

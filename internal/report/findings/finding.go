@@ -53,7 +53,8 @@ const (
 	Fact Severity = "fact"
 )
 
-// Finding is a problem of a client. It concerns a group, a topic, or both. One about lost data concerns neither.
+// Finding is a problem of a client. It concerns a group, a topic, or both. One about lost data or an HTTP
+// request concerns neither.
 //
 // Group, Topic and TransactionalID decide who may see it, so Evidence names none of them. Text from
 // clients is quoted in Evidence, but not in these fields.
@@ -91,7 +92,11 @@ func (f Finding) Subject() (s string) {
 
 // String returns a finding on one line.
 func (f Finding) String() string {
-	return fmt.Sprintf("%s %s (%s): %s %s", f.Severity, f.Name, f.Subject(), f.Evidence, f.Fix)
+	subject := f.Subject()
+	if subject != "" {
+		subject = " (" + subject + ")"
+	}
+	return fmt.Sprintf("%s %s%s: %s %s", f.Severity, f.Name, subject, f.Evidence, f.Fix)
 }
 
 // Merge sorts findings, with warnings first, and keeps the newest of those that several brokers

@@ -72,11 +72,15 @@ func (r *Rules) addPending(l *factList, g *Group, answers map[Reader]Answer) {
 			x := &p.pending
 			isOverdue := x.waited >= r.patience() && (p.committed >= 0 || x.waited <= r.times.Window)
 			if x.isProbed && isOverdue && answers[NewReader(m.Client, a.Partition)].DeliveredTo > x.record {
+				fix := stuckAdvice(a.Partition, x.record, m.Client)
+				if p.short.isShort {
+					fix += " If it has committed this record's own offset, commit the next one (offset + 1)."
+				}
 				found = append(found, Finding{
 					Name: UncommittedDelivery, Group: g.ID, Topic: a.Topic,
 					Evidence: fmt.Sprintf("Offset %d of partition %d was delivered to %s, but there has been no commit for %s.",
 						x.record, a.Index, m.Client, span(x.waited)),
-					Fix: stuckAdvice(a.Partition, x.record, m.Client) + " A slow batch looks the same (raise findings.stall.ms), " +
+					Fix: fix + " A slow batch looks the same (raise findings.stall.ms), " +
 						"and so does a consumer that pauses or never commits on purpose.",
 				})
 			}

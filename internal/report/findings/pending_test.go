@@ -160,3 +160,33 @@ func TestLoopIsReportedOnce(t *testing.T) {
 		t.Errorf("got %v, want only the warning", all)
 	}
 }
+
+func TestCommitOffByOne(t *testing.T) {
+	type commit struct{ offset, end int64 }
+	for name, tc := range map[string]struct {
+		commits  []commit // the log ends at 5
+		isMarker bool
+		isNamed  bool
+	}{
+		"two stops":                       {commits: []commit{{2, 3}, {4, 5}}, isNamed: true},
+		"each record of a batch":          {commits: []commit{{0, 5}, {3, 5}, {4, 5}}, isNamed: true},
+		"a handler that hangs in a batch": {commits: []commit{{1, 5}, {4, 5}, {4, 5}}},
+		"a commit has reached the end":    {commits: []commit{{1, 1}, {2, 3}, {4, 5}}},
+		"more lag":                        {commits: []commit{{1, 2}, {2, 3}}},
+		"transactions":                    {commits: []commit{{2, 3}, {4, 5}}, isMarker: true},
+		"no commit was seen":              {},
+	} {
+		s := newGroupScene(t, -1, 0)
+		s.run(time.Second, 0)
+		s.commit(4)
+		for _, c := range tc.commits {
+			s.NoteCommit(s.now, "billing", orders, c.offset, c.end)
+			s.commit(c.offset)
+		}
+		s.answer.End, s.answer.DeliveredTo, s.hasRecords = 5, 5, !tc.isMarker
+		s.run(time.Second, 0)
+		if all := s.report().All; slices.ContainsFunc(all, func(f Finding) bool { return f.Name == CommitOffByOne }) != tc.isNamed {
+			t.Errorf("%s: got %v", name, all)
+		}
+	}
+}

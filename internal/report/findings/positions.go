@@ -63,6 +63,7 @@ type position struct {
 	lostTo    int64     // losses below this offset are counted
 	assigned  *Assignment
 	active    time.Time // when a connected member last had the partition, or conn last asked
+	short     shortCommits
 
 	// These fields describe the time since committed has changed.
 	floor   int64         // committed, or else the first known start, or -1
@@ -169,6 +170,8 @@ func (r *Rules) question(k positionKey, p *position) Question {
 		q.ProbeFrom = p.committed
 	} else if r.needsProbe(&p.pending) {
 		q.ProbeFrom = p.floor
+	} else if p.short.needsProbe() {
+		q.ProbeFrom = p.short.last
 	}
 	return q
 }
@@ -181,7 +184,8 @@ func (r *Rules) EvaluateGroups(now time.Time, groups []Group, answers map[Questi
 	r.evaluated = now
 	stuck := map[findingKey][]stuckPartition{}
 	for k, p := range r.positions.all() {
-		a, ok := answers[r.question(k, p)]
+		q := r.question(k, p)
+		a, ok := answers[q]
 		if ok && (p.assigned != nil || p.starting) {
 			r.checkLosses(now, k, p, &a)
 			r.checkStart(now, k, p, &a)
@@ -201,6 +205,9 @@ func (r *Rules) EvaluateGroups(now time.Time, groups []Group, answers map[Questi
 			}
 		} else {
 			p.pending = pending{} // the next member gets its own time
+		}
+		if ok {
+			p.checkShort(q, &a)
 		}
 		again = again || p.assigned != nil || p.starting
 		p.assigned = nil

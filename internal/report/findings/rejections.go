@@ -49,7 +49,7 @@ func IsRejection(code protocol.Code) bool {
 // NoteRejection records a rejection, and returns it as a fact if it is due for the log: each kind
 // once a minute, and maxLogged kinds in all. reason may be empty, and names no other resource.
 func (r *Rules) NoteRejection(now time.Time, x Rejection, reason string) (f Finding, isDue bool) {
-	const maxLogged, maxReason = 20, 300
+	const maxLogged = 20
 	if x.Group == "" && x.Topic == "" || len(x.Group) > MaxName || !isReportable(x.Topic) {
 		return f, false
 	}
@@ -61,7 +61,7 @@ func (r *Rules) NoteRejection(now time.Time, x Rejection, reason string) (f Find
 	if !ok || now.Sub(e.last) > r.times.Window {
 		e = &rejected{first: now}
 	}
-	e.reason, e.times, e.last = strings.Clone(reason[:min(len(reason), maxReason)]), e.times+1, now
+	e.reason, e.times, e.last = clip(reason), e.times+1, now
 	r.rejections.put(x, e)
 	if now.Sub(r.loggedSince) >= time.Minute {
 		r.loggedSince, r.logged = now, 0
@@ -72,6 +72,9 @@ func (r *Rules) NoteRejection(now time.Time, x Rejection, reason string) (f Find
 	e.logged, r.logged = now, r.logged+1
 	return x.fact(now, e), true
 }
+
+// clip returns a copy of the beginning of a text.
+func clip(text string) string { return strings.Clone(text[:min(len(text), 300)]) }
 
 // isLogged is false for what the audit log or the group's log lines have, and for what clients wait for.
 func isLogged(code protocol.Code) bool {
@@ -85,7 +88,9 @@ func isLogged(code protocol.Code) bool {
 
 func (x *Rejection) fact(now time.Time, e *rejected) Finding {
 	if x.Code == protocol.UnknownTopicOrPartition {
-		return missingTopic("", x.Topic, x.Client, "asked for it "+span(now.Sub(e.last))+" ago")
+		f := missingTopic("", x.Topic, x.Client, "asked for it "+span(now.Sub(e.last))+" ago")
+		f.FirstSeen = e.first
+		return f
 	}
 	if x.Code == protocol.UnstableOffsetCommit {
 		return Finding{
@@ -133,8 +138,10 @@ func (x *Rejection) advice(reason string) string {
 	case protocol.UnknownMemberID, protocol.IllegalGeneration, protocol.FencedMemberEpoch:
 		return "The client is not a member of the current generation, and must rejoin. See the group's rebalances."
 	}
-	return "Check how the application handles this error."
+	return otherErrorAdvice
 }
+
+const otherErrorAdvice = "Check how the application handles this error."
 
 type groupUser struct {
 	group  string

@@ -27,7 +27,7 @@ func NewReport(all []Finding, topics func() []string) Report {
 	r, subscribed := Report{users: map[[2]string]bool{}, held: map[[3]string]bool{}}, map[[2]string]bool{}
 	stuck, warned := map[[2]string]bool{}, map[[3]string]bool{} // by group, topic and evidence
 	for _, f := range all {
-		if f.Name == StuckOffset || f.Name == RepeatedDelivery {
+		if f.Name == StuckOffset || f.Name == RepeatedDelivery || f.Name == CommitOffByOne {
 			stuck[[2]string{f.Group, f.Topic}] = true
 		}
 		if f.Name == StuckOffset {

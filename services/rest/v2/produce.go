@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"weir/security/web"
 	"weir/services/rest/cluster"
 )
 
@@ -124,6 +125,7 @@ func (a *API) answerProduce(ctx context.Context, sent []*cluster.Delivery, e *en
 			continue
 		}
 		problem := cluster.Explain(err)
+		web.PartFailed(ctx, problem.Status, problem.Message)
 		code := explainRecord(problem)
 		result.ErrorCode = &code
 		result.Error = &problem.Message

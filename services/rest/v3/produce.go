@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/http"
 
+	"weir/security/web"
 	"weir/services/rest/cluster"
 )
 
@@ -41,13 +42,16 @@ func (p *pending) isDone() bool {
 
 // wait waits until the cluster has answered a record.
 func (a *API) wait(ctx context.Context, p *pending) {
-	if p.Delivery == nil {
-		return
+	if p.Delivery != nil {
+		p.err = a.producer.Wait(ctx, p.Delivery)
+		p.answer.Partition = p.Partition
+		p.answer.Offset = p.Offset
+		p.answer.Timestamp = formatTime(p.Timestamp)
 	}
-	p.err = a.producer.Wait(ctx, p.Delivery)
-	p.answer.Partition = p.Partition
-	p.answer.Offset = p.Offset
-	p.answer.Timestamp = formatTime(p.Timestamp)
+	if p.err != nil {
+		e := toAPIError(p.err)
+		web.PartFailed(ctx, e.status, e.Message)
+	}
 }
 
 // errPartitionNotFound is the error for a number that no partition can have.
