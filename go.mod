@@ -29,6 +29,7 @@ require (
 	github.com/prometheus/client_golang v1.25.0
 	github.com/spf13/cobra v1.10.2
 	github.com/spf13/pflag v1.1.0
+	github.com/tidwall/tinylru v1.2.1
 	github.com/tidwall/wal v1.2.1
 	github.com/twmb/avro v1.12.1
 	github.com/twmb/franz-go v1.22.6
@@ -92,6 +93,5 @@ require (
 	github.com/tidwall/gjson v1.22.4 // indirect
 	github.com/tidwall/match v1.2.3 // indirect
 	github.com/tidwall/pretty v1.4.0 // indirect
-	github.com/tidwall/tinylru v1.2.1 // indirect
 	github.com/xdg-go/stringprep v1.0.5 // indirect
 )

@@ -12,6 +12,8 @@ type Warning struct {
 	Key    string // "" if the warning is about several settings
 	Text   string // a single line
 	Notice bool   // nothing is wrong: the text only says what Weir does without
+	// IsUnknown is set if Key is no config of Kafka, of Weir, or of the programs that run beside them.
+	IsUnknown bool
 }
 
 func (w Warning) String() string { return w.Text }

@@ -107,6 +107,8 @@ var clusterTable = []Setting{
 		Doc: "How long a starting broker waits for its registration before it exits."},
 	{Name: "internal.expendable.dirs", Type: List, Honoured: true, Weir: true, Internal: true,
 		Doc: "Set by the container image: the directories that are the container's own files, a tmpfs or an anonymous volume."},
+	{Name: "internal.kafka.timing", Type: Boolean, Default: "false", Honoured: true, Weir: true, Internal: true,
+		Doc: "Set by a test broker with test.timing=kafka: clients get Kafka's retriable errors where other brokers delay the response."},
 	{Name: "internal.lost.data.policy.default", Type: String, Null: true, Honoured: true, Weir: true, Internal: true,
 		Rule: &Rule{Words: []string{"wait", "continue"}},
 		Doc:  "Set by the container image: the default of lost.data.policy for a new cluster."},

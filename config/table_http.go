@@ -53,7 +53,8 @@ var httpTable = []Setting{
 	{Name: "test.timing", Type: String, Default: "kafka", Honoured: true, Weir: true,
 		Rule: &Rule{Words: []string{"kafka", "quick"}},
 		Doc: "For tests: with quick, an idle consumer's Fetch ends early, and consumer, share and streams " +
-			"groups have short intervals unless you set them. --ephemeral sets quick."},
+			"groups have short intervals unless you set them. Test brokers set quick; on them, kafka also " +
+			"removes their other conveniences."},
 }
 
 var (

@@ -2,16 +2,22 @@ package config
 
 import "strings"
 
-// ForTests returns the settings that are faster for tests than Kafka's defaults. With them, a new
-// group does not wait three seconds for more members, and the broker does not wait for the disk.
-func ForTests() map[string]string {
-	return map[string]string{
+// ForTests returns the defaults of a test broker whose test.timing has this value, or "" if it is not set.
+// The broker does not wait for the disk. Unless the timing is kafka, a new group does not wait three seconds
+// for more members.
+func ForTests(timing string) map[string]string {
+	defaults := map[string]string{
 		"cluster.balance":                  "off",
 		"cluster.balance.max.disk.percent": "100",
-		"group.initial.rebalance.delay.ms": "0",
 		"log.scrub.interval.ms":            "0",
 		"fsync.enable":                     "false",
 	}
+	if strings.TrimSpace(timing) == "kafka" {
+		defaults["internal.kafka.timing"] = "true"
+	} else {
+		defaults["group.initial.rebalance.delay.ms"] = "0"
+	}
+	return defaults
 }
 
 // HasQuickTiming reports whether the broker shortens the waits that it controls, for tests.

@@ -80,15 +80,11 @@ func unknownKey(e entry) Warning {
 		key = name
 	}
 	if topic := Lookup(TopicScope, key); topic != nil && len(topic.Synonyms) > 0 {
-		return Warning{
-			Key:  e.key,
-			Text: text + ": this is a topic config; the broker config is " + topic.Synonyms[0].Name,
-		}
-	}
-	if near := Nearest(BrokerScope, key); near != "" {
+		text += ": this is a topic config; the broker config is " + topic.Synonyms[0].Name
+	} else if near := Nearest(BrokerScope, key); near != "" {
 		text += ": did you mean " + near + "?"
 	}
-	return Warning{Key: e.key, Text: text}
+	return Warning{Key: e.key, Text: text, IsUnknown: true}
 }
 
 // Nearest returns the setting whose name is most similar to name, or "" if none is similar.

@@ -485,7 +485,7 @@ func TestDefaultBalance(t *testing.T) {
 		{"node.id=1", true, balance.Off},
 		{"controller.quorum.fetch.timeout.ms=3000", false, balance.Off},
 		{"emulate.version=3.9", false, balance.Off},
-		{"cluster.balance=" + config.ForTests()[balanceSetting], false, balance.Off},
+		{"cluster.balance=" + config.ForTests("")[balanceSetting], false, balance.Off},
 		{"cluster.balance=repair", true, balance.RepairOnly},
 	} {
 		w := newWorld(t, 1, true)

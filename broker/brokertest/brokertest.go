@@ -4,6 +4,7 @@ import (
 	"context"
 	"log/slog"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -96,16 +97,19 @@ func StartCluster(t testing.TB, n int, opts ...Option) *broker.Cluster {
 }
 
 func gather(opts []Option) *options {
-	o := &options{}
-	for name, value := range config.ForTests() {
-		Set(name, value)(o)
-	}
-	Set("control.enable", "true")(o)
-	if !inBubble() { // in virtual time, waits cost nothing, but requests do
+	o := &options{set: []string{"control.enable=true"}}
+	if timing := os.Getenv("WEIR_TEST_TIMING"); timing != "" {
+		Set("test.timing", timing)(o)
+	} else if !inBubble() { // in virtual time, waits cost nothing, but requests do
 		Set("test.timing", "quick")(o)
 	}
 	for _, opt := range opts {
 		opt(o)
+	}
+	given, _ := config.FromSets(o.set) // resolve reports the error
+	timing, _ := given.Lookup("test.timing")
+	for name, value := range config.ForTests(timing) {
+		o.set = slices.Insert(o.set, 0, name+"="+value)
 	}
 	return o
 }

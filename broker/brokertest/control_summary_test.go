@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -35,10 +36,10 @@ func TestSummary(t *testing.T) {
 	consumer := newConsumer(t, b.Addr(), kgo.ClientID("shop"), kgo.ConsumeTopics("orders", "shipment"))
 	mustSucceed(t, consumer.CommitRecords(t.Context(), receive(t, consumer, "tea")))
 	wantSummary(t, kafka, "Clients: shop (kgo)\n", "billing: Stable, members: 1, lag in orders: 2\n", `Did you mean "shipments"?`, `
+  shipments: empty
   orders
     partition 0, offset 1: key null, value milk
     partition 0, offset 2: key null, value "two\nlines\x1b[2J"
-  shipments: empty
 `)
 
 	brokertest.Reset(t, b)
@@ -80,8 +81,73 @@ func TestSummaryFitsOnAScreen(t *testing.T) {
 		c := newClient(t, b.Addr(), kgo.ClientID(name), kgo.ConsumerGroup(name), kgo.ConsumeTopics(name, "missing"), kgo.DisableAutoCommit())
 		receive(t, c, string(r.Value))
 	}
-	text := wantSummary(t, kafka, "records:\n  t11\n", "é… (10000 bytes)\n  and 6 more\n", ", and 6 more\n", "  and 7 more\n")
+	text := wantSummary(t, kafka, "records:\n  t11\n", "é… (10000 bytes)\n  and 6 more\n", ", and 6 more\n", "  and 7 more, including these with members and lag: t6, t5, t4, t3, t2\n")
 	if lines := strings.Count(text, "\n"); lines > 40 || len(text) > 8000 {
 		t.Errorf("%d lines:\n%s", lines, text)
+	}
+}
+
+func TestSummaryBeginsWithTheLastTest(t *testing.T) {
+	b := brokertest.Start(t)
+	kafka := brokertest.Control(t, b)
+	consume := func(name string, opts ...kgo.Opt) *kgo.Client {
+		r := order("tea")
+		r.Timestamp = new(int64(1_700_000_000_000 - len(name))) // the last test's is the oldest
+		kafka.Produce(name, r, r)
+		c := newClient(t, b.Addr(), append(opts, kgo.ClientID(name), kgo.ConsumerGroup(name), kgo.ConsumeTopics(name), kgo.DisableAutoCommit())...)
+		receive(t, c, "tea")
+		return c
+	}
+	var earlier []func()
+	for i := range 7 {
+		c := consume(fmt.Sprint("earlier", i), kgo.HeartbeatInterval(100*time.Millisecond))
+		if i == 0 { // it is stuck, and has the fact nothing-committed
+			continue
+		}
+		last := receive(t, c, "tea")
+		mustSucceed(t, c.CommitRecords(t.Context(), last))
+		earlier = append(earlier, func() { mustSucceed(t, c.CommitRecords(t.Context(), last)) })
+	}
+	kafka.CreateTopic(brokertest.Topic{Name: "shipments"})
+	consume("the-last-test")
+	for _, repeatCommit := range earlier {
+		repeatCommit()
+	}
+	wantSummary(t, kafka, "Clients: the-last-test (kgo), earlier6 (kgo)", "records:\n  the-last-test\n", "\n  shipments: empty\n  earlier6\n",
+		"Groups:\n  the-last-test: Stable, members: 1, lag in the-last-test: 2\n  earlier6: ",
+		"and 3 more, including these with members and lag: earlier0\n", `Findings:
+  fact nothing-committed (group "the-last-test"`)
+}
+
+func TestSummaryNamesCommitsThatAreOneShort(t *testing.T) {
+	for name, tc := range map[string]struct {
+		commits []int64 // after each record
+		isNamed bool
+	}{
+		"a single record":              {[]int64{0}, true},
+		"several records":              {[]int64{-1, 1, 2}, true},
+		"correct commits":              {[]int64{1, 2, 3}, false},
+		"a handler that hangs at last": {[]int64{1, 2, 2}, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			b := brokertest.Start(t)
+			kafka := brokertest.Control(t, b)
+			kafka.CreateTopic(brokertest.Topic{Name: "orders"})
+			consumer := newConsumer(t, b.Addr())
+			for _, offset := range tc.commits {
+				kafka.Produce("orders", order("tea"))
+				if r := receive(t, consumer, "tea"); offset >= 0 {
+					r.Offset = offset - 1 // CommitRecords adds 1
+					mustSucceed(t, consumer.CommitRecords(t.Context(), r))
+				}
+			}
+			for _, state := range []string{"running", "closed"} {
+				if text := wantSummary(t, kafka); strings.Contains(text, "commit-off-by-one") != tc.isNamed {
+					t.Errorf("with a %s consumer, want the fact: %v\n%s", state, tc.isNamed, text)
+				}
+				consumer.Close()
+			}
+		})
 	}
 }

@@ -13,10 +13,9 @@
 // broker gets the summary if it calls [Reset] or [Control]. With WEIR_KEEP_FAILED=1, a failed test
 // pauses until it is interrupted, and its brokers keep running.
 //
-// Settings are Kafka's and have Kafka's defaults, with two exceptions that make tests faster.
-// group.initial.rebalance.delay.ms is 0, so that a new group does not wait three seconds for more
-// members. fsync.enable is false, so that brokers do not wait for the disk. Use [Set] to change
-// them.
+// Configs are Kafka's, and [Set] changes them. The defaults make tests faster: brokers do not wait for the
+// disk, a new group does not wait three seconds for more members, and in real time test.timing is quick.
+// Set test.timing to kafka for Kafka's waits and retriable errors, or WEIR_TEST_TIMING=kafka for a whole run.
 //
 // [Control] writes and reads records, waits for groups, injects faults and stops brokers. On a
 // [Network], brokers run in the virtual time of testing/synctest.

@@ -9,8 +9,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo" //nolint:depguard // options for the test's clients, not for a broker
 )
 
-// QuickOpts returns the options that shorten the timers of a franz-go client to 100 ms. Quicker commits
-// leave fewer records to redeliver after a crash.
+// QuickOpts returns the options that shorten the timers of a franz-go client to 100 ms. franz-go commits a
+// poll's records only after the next poll, so a group does not catch up while its handler works. That does not hold
+// with GreedyAutoCommit, or if other goroutines process the records.
 func QuickOpts() []kgo.Opt {
 	const interval = 100 * time.Millisecond // the shortest that franz-go accepts for commits
 	return []kgo.Opt{kgo.AutoCommitInterval(interval), kgo.HeartbeatInterval(interval), kgo.MetadataMinAge(interval)}

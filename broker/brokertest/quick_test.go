@@ -27,18 +27,46 @@ func TestQuickOpts(t *testing.T) {
 	}
 }
 
+func TestQuickOptsCommitAfterProcessing(t *testing.T) {
+	t.Parallel()
+	b := Start(t)
+	kafka := Control(t, b)
+	kafka.Produce("orders", NewRecord{})
+	consumer, err := kgo.NewClient(append(QuickOpts(), kgo.SeedBrokers(b.Addr()), kgo.ConsumerGroup("billing"), kgo.ConsumeTopics("orders"))...)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer consumer.Close()
+	if n := consumer.PollFetches(t.Context()).NumRecords(); n != 1 {
+		t.Fatalf("got %d records", n)
+	}
+	ctx, cancel := context.WithTimeout(t.Context(), 500*time.Millisecond) // the handler's work
+	defer cancel()
+	if _, err := kafka.API.WaitCaughtUp(ctx, "billing", 0); err == nil {
+		t.Error("the group has caught up while its handler still works")
+	}
+	go consumer.PollFetches(t.Context())
+	kafka.WaitCaughtUp("billing")
+}
+
 // No case uses QuickOpts: without the tag synctests, an automatic commit during the join stops virtual time.
 func TestSlowCommitHint(t *testing.T) {
 	t.Parallel()
 	const hint = `group "billing" received records, and then committed nothing for`
+	named := func(software string) []kgo.Opt {
+		return []kgo.Opt{kgo.SoftwareNameAndVersion(software, "1"), kgo.ClientID("shop")}
+	}
 	for name, tt := range map[string]struct {
 		opts           []kgo.Opt
 		paused, handle time.Duration // before the first Fetch; before the manual commit of each record
 		timeout        time.Duration
 		fault          bool
 		fails, hasHint bool
+		advice         string
 	}{
-		"default configs":     {timeout: time.Minute, hasHint: true},
+		"default configs":     {timeout: time.Minute, hasHint: true, advice: "quick client configs"},
+		"librdkafka":          {opts: named("librdkafka"), timeout: time.Minute, hasHint: true, advice: "store each offset after processing"},
+		"an unknown library":  {opts: named("shop"), timeout: time.Minute, hasHint: true, advice: "commit each offset after processing"},
 		"a fault":             {timeout: time.Minute, fault: true},
 		"quick commits":       {handle: 25 * time.Millisecond, timeout: time.Second},
 		"late fetch":          {handle: 25 * time.Millisecond, paused: 4 * time.Second, timeout: time.Minute},
@@ -81,8 +109,8 @@ func TestSlowCommitHint(t *testing.T) {
 				} else {
 					text = g.Hint
 				}
-				if strings.Contains(text, hint) != tt.hasHint {
-					t.Errorf("got %q, want a hint: %t", text, tt.hasHint)
+				if strings.Contains(text, hint) != tt.hasHint || !strings.Contains(text, tt.advice) {
+					t.Errorf("got %q, want a hint: %t, %q", text, tt.hasHint, tt.advice)
 				}
 			})
 		})

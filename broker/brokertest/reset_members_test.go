@@ -62,7 +62,7 @@ func (c plainConn) receive(q kmsg.Request) kmsg.Response {
 		c.t.Fatal(err)
 	}
 	frame = frame[4:]
-	if q.IsFlexible() {
+	if q.IsFlexible() && q.Key() != int16(kmsg.ApiVersions) {
 		frame = frame[1:]
 	}
 	resp := q.ResponseKind()

@@ -18,7 +18,7 @@ var quickTiming = Set("test.timing", "quick")
 type timed struct {
 	plainConn
 	kafka *Controller
-	dial  func() plainConn
+	dial  func(software string) plainConn // "" for a client that does not name itself
 	sleep func(time.Duration)
 }
 
@@ -29,14 +29,18 @@ func runTimed(t *testing.T, name string, opts []Option, test func(*testing.T, ti
 			network := NewNetwork(t)
 			b := Start(t, append([]Option{WithNetwork(network), Set("offsets.topic.num.partitions", "1"),
 				Set("share.coordinator.state.topic.num.partitions", "1")}, opts...)...)
-			dial := func() plainConn {
+			dial := func(software string) plainConn {
 				conn, err := network.Dial(t.Context(), "tcp", b.Addr())
 				if err != nil {
 					t.Fatal(err)
 				}
-				return plainConn{t, conn}
+				c := plainConn{t, conn}
+				if software != "" {
+					c.call(&kmsg.ApiVersionsRequest{Version: 3, ClientSoftwareName: software, ClientSoftwareVersion: "1"})
+				}
+				return c
 			}
-			c := timed{dial(), Control(t, b), dial, func(d time.Duration) { time.Sleep(d) }} // virtual
+			c := timed{dial("kgo"), Control(t, b), dial, func(d time.Duration) { time.Sleep(d) }} // virtual
 			c.kafka.CreateTopic(Topic{Name: "a", Partitions: 2})
 			test(t, c)
 		})
@@ -89,13 +93,104 @@ func TestTimingOfFetch(t *testing.T) {
 func TestManyIdleConsumersPollLessOften(t *testing.T) {
 	runTimed(t, "quick", []Option{quickTiming}, func(_ *testing.T, c timed) {
 		for range 100 {
-			c.dial().send(idleFetch(time.Second, 1))
+			c.dial("kgo").send(idleFetch(time.Second, 1))
 		}
 		synctest.Wait()
 		c.wantWait("beside 100 others", idleFetch(time.Second, 1), nil, 240*time.Millisecond)
 		synctest.Wait()
 		c.wantWait("after the others", idleFetch(time.Second, 1), nil, quickInterval)
 	})
+}
+
+// Java's client logs each change of the interval.
+func TestHeartbeatIntervalIgnoresLoad(t *testing.T) {
+	runTimed(t, "quick", []Option{quickTiming}, func(t *testing.T, c timed) {
+		before, _ := c.join("consumer", "first")
+		for range 30 {
+			c.dial("kgo").send(idleFetch(time.Second, 1))
+		}
+		synctest.Wait()
+		if during, _ := c.join("consumer", "second"); during != before {
+			t.Errorf("the interval has changed from %d to %d", before, during)
+		}
+	})
+}
+
+func TestOnlyClientsThatPollGetQuickFetches(t *testing.T) {
+	const wait = 5 * time.Second
+	runTimed(t, "quick", []Option{quickTiming}, func(_ *testing.T, c timed) {
+		reader := func(software string) timed { return timed{plainConn: c.dial(software), sleep: c.sleep} }
+		for software, want := range map[string]time.Duration{
+			"apache-kafka-java": quickInterval, "confluent-kafka-python": quickInterval, "sarama": quickInterval, "shop": wait, "": wait,
+		} {
+			r := reader(software)
+			r.wantWait("outside a group, as "+software, idleFetch(wait, 1), nil, want)
+			_ = r.Close() // closing a pipe cannot fail
+		}
+		c.kafka.CreateTopic(Topic{Name: "b"})
+		ofTopicB := idleFetch(wait, 1)
+		ofTopicB.Topics[0].Topic = "b"
+		member, other := reader(""), reader("")
+		c.join("consumer", "named")
+		other.wantWait("the client id of a member with another library", idleFetch(wait, 1), nil, wait)
+		other.wantWait("another topic", ofTopicB, nil, wait)
+		reader("").join("consumer", "unnamed")
+		member.wantWait("a member", idleFetch(wait, 1), nil, quickInterval)
+		other.wantWait("the member's client id, in another topic", ofTopicB, nil, wait)
+		other.wantWait("the member's client id, in its partition", idleFetch(wait, 1), nil, wait)
+		member.wantWait("a member, until the other reader is gone", idleFetch(wait, 1), func() { _ = other.Close() }, quickInterval)
+	})
+}
+
+func TestKafkasTimingRemovesConveniences(t *testing.T) {
+	kafkaTiming := Set("test.timing", "kafka")
+	for name, tc := range map[string]struct {
+		opts    []Option
+		retries bool
+		delay   time.Duration
+	}{
+		"not set":        {nil, false, time.Millisecond},
+		"quick":          {[]Option{kafkaTiming, quickTiming}, false, time.Millisecond},
+		"kafka":          {[]Option{kafkaTiming}, true, 3 * time.Second},
+		"explicit delay": {[]Option{Set("group.initial.rebalance.delay.ms", "1000"), kafkaTiming}, true, time.Second},
+	} {
+		runTimed(t, name, tc.opts, func(t *testing.T, c timed) {
+			for kafkasError, ask := range map[protocol.Code]func() int16{
+				protocol.UnknownTopicOrPartition: func() int16 {
+					q := &kmsg.MetadataRequest{Version: 1, Topics: []kmsg.MetadataRequestTopic{{Topic: new("new")}}}
+					return c.call(q).(*kmsg.MetadataResponse).Topics[0].ErrorCode
+				},
+				protocol.CoordinatorNotAvailable: func() int16 {
+					q := &kmsg.FindCoordinatorRequest{Version: 1, CoordinatorKey: "t", CoordinatorType: 1}
+					return c.call(q).(*kmsg.FindCoordinatorResponse).ErrorCode
+				},
+			} {
+				for i, fails := range []bool{tc.retries, tc.retries, false} {
+					if got := protocol.Code(ask()); fails && got != kafkasError || !fails && got != protocol.None {
+						t.Errorf("request %d got %v; want %v: %v", i+1, got, kafkasError, fails)
+					}
+					c.sleep(time.Duration(i)*time.Second + time.Millisecond)
+				}
+			}
+			first := c.call(kmsg.NewPtrInitProducerIDRequest()).(*kmsg.InitProducerIDResponse).ErrorCode
+			if (protocol.Code(first) == protocol.CoordinatorLoadInProgress) != tc.retries {
+				t.Errorf("the first InitProducerId got %v", protocol.Code(first))
+			}
+			c.join("consumer", "loads-the-coordinator")
+			c.wantWait("the first join", classicJoin("classic", "m"), nil, tc.delay)
+		})
+	}
+}
+
+func TestVariableSelectsTiming(t *testing.T) {
+	t.Setenv("WEIR_TEST_TIMING", "kafka")
+	for want, opts := range map[int32][]Option{5000: nil, 100: {quickTiming}} {
+		conn := dialPlain(t, Start(t, opts...))
+		joinAs(conn, "consumer", "g", "first")
+		if _, _, got := conn.sendHeartbeat(heartbeatOf("consumer", "g", "second", 0)); got != want {
+			t.Errorf("the heartbeat interval is %d, want %d", got, want)
+		}
+	}
 }
 
 func TestFaultsRestoreKafkasWait(t *testing.T) {

@@ -10,12 +10,14 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/tidwall/tinylru"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/broker/fault"
 	"weir/broker/internal/request/api"
 	"weir/controller"
 	"weir/internal/net/httpmemory"
+	"weir/internal/report/findings"
 	"weir/internal/sys/steady"
 	"weir/protocol"
 )
@@ -58,13 +60,18 @@ type Control struct {
 	resets     atomic.Int64 // calls of Forget
 	restarting atomic.Int32 // calls of Restart in progress
 
-	mu      sync.Mutex
-	created map[string]bool // topics of CreateTopic since the last reset
+	samples tinylru.LRUG[string, *keySample] // by topic
+
+	mu         sync.Mutex
+	created    map[string]bool // topics of CreateTopic since the last reset
+	rejections findings.HTTPRejections
 }
 
 // New returns the control API of a process whose brokers use faults.
 func New(p Process, faults *fault.Set) *Control {
-	return &Control{process: p, faults: faults, secret: rand.Text(), created: map[string]bool{}}
+	c := &Control{process: p, faults: faults, secret: rand.Text(), created: map[string]bool{}}
+	c.samples.Resize(maxSamples)
+	return c
 }
 
 // Forget removes what one test must not leave to the next: faults, delayed requests and waiting
@@ -73,10 +80,13 @@ func (c *Control) Forget() {
 	c.resets.Add(1)
 	c.faults.Reset()
 	c.faults.Subscriptions.Reset()
-	c.faults.Clients.Reset()
+	c.faults.Activity.Reset()
+	c.samples.Clear() // a topic returns with its id
+	c.samples.Resize(maxSamples)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	clear(c.created)
+	c.rejections = findings.HTTPRejections{}
 }
 
 // statusError is an error with its HTTP status. An error without one is a rejection by the broker.
@@ -187,16 +197,26 @@ type view struct {
 	*controller.Image
 	server  *api.Server // only for its settings: requests need Process.Use
 	control *Control
+	// connected has the result of api.ConnectedMembers for each coordinator so far, which visits all connections.
+	connected map[int32]func(group, member string) bool
 }
 
 func newView(ctx context.Context, c *Control) (v view, err error) {
 	err = eachRunning(ctx, c, func(_ context.Context, s *api.Server) error {
 		if img := s.Image(); v.Image == nil || img.Offset > v.Offset {
-			v = view{img, s, c}
+			v = view{img, s, c, map[int32]func(string, string) bool{}}
 		}
 		return nil
 	})
 	return v, err
+}
+
+// now reads the brokers' clock, which a test can replace.
+func (c *Control) now(ctx context.Context) time.Time {
+	if v, err := newView(ctx, c); err == nil {
+		return v.server.Now()
+	}
+	return time.Now()
 }
 
 // topic returns a topic, and checks that it has the partition unless that is nil.

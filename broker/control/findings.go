@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 	"slices"
 	"time"
 
@@ -58,9 +59,16 @@ func (c *Control) report(ctx context.Context) (_ findings.Report, gaps []string,
 		}
 		return nil
 	})
+	now := c.now(ctx)
+	c.mu.Lock()
+	rejected, overflowed := c.rejections.Facts(now)
+	c.mu.Unlock()
+	if all = append(all, rejected...); overflowed {
+		gaps = append(gaps, "the HTTP services: they have rejected more kinds of requests than it can track")
+	}
 	if v, err := newView(ctx, c); err == nil {
 		for _, u := range v.unnoticed("", true) {
-			all = append(all, findings.Unnoticed(u.Group, u.Topic, u.Client, v.server.Now()))
+			all = append(all, findings.Unnoticed(u.Group, u.Topic, u.Client, now))
 		}
 	}
 	return findings.NewReport(all, func() (names []string) {
@@ -70,6 +78,14 @@ func (c *Control) report(ctx context.Context) (_ findings.Report, gaps []string,
 		slices.Sort(names)
 		return names
 	}), gaps, err
+}
+
+// NoteResponse records the response of an HTTP service in this process, so that its rejections become facts.
+func (c *Control) NoteResponse(service string, r *http.Request, status int, message string) {
+	now := c.now(r.Context())
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.rejections.Note(now, findings.HTTPRequest{Service: service, Method: r.Method, Path: r.URL.Path}, status, message)
 }
 
 // explainTimeout adds the findings and facts about a group to the error of a wait, if that has timed

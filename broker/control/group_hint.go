@@ -19,9 +19,10 @@ const (
 // commitDelay measures how long a wait has seen records that were delivered but not committed. Any change
 // in the group's partitions restarts it, so a consumer that keeps committing has no delay.
 type commitDelay struct {
-	state   string    // the partitions that are behind
-	since   time.Time // when all of them were delivered, or zero
-	longest time.Duration
+	state     string    // the partitions that are behind
+	since     time.Time // when all of them were delivered, or zero
+	longest   time.Duration
+	groupType string
 }
 
 // observe takes each description during a wait. g is nil if the wait needs more than commits.
@@ -40,18 +41,18 @@ func (d *commitDelay) observe(ctx context.Context, c *Control, g *Group) {
 		d.state, d.since = string(state), time.Time{}
 	}
 	if d.since.IsZero() && len(behind) > 0 && c.wereDelivered(ctx, g, behind) {
-		d.since = time.Now()
+		d.since, d.groupType = time.Now(), g.Type
 	}
 }
 
 // hint explains a long delay, or is empty. A broker cannot tell a commit interval from a slow handler.
-func (d *commitDelay) hint(group string) string {
+func (d *commitDelay) hint(c *Control, group string) string {
 	if d.longest < slowCommit {
 		return ""
 	}
 	return fmt.Sprintf("group %q received records, and then committed nothing for %.1f s. Its handler is slow or "+
-		"fails, or it waits for an automatic commit. The test package's quick client configs shorten "+
-		"that wait", group, d.longest.Seconds())
+		"fails, or it waits for an automatic commit. %s", group, d.longest.Seconds(),
+		findings.CommitAdvice(c.faults.Subscriptions.Of(group, true).Client, d.groupType))
 }
 
 // wereDelivered reports whether the member of each partition has got records since the last write to it.

@@ -14,7 +14,7 @@ import (
 
 // describeMembers returns a group with its state and members, whatever its protocol. s is its
 // coordinator, and kind its type in ListGroups.
-func describeMembers(ctx context.Context, s *api.Server, name, kind string) (*Group, error) {
+func (v view) describeMembers(ctx context.Context, s *api.Server, name, kind string) (*Group, error) {
 	g := &Group{Name: name, Type: strings.ToLower(kind), Members: []Member{}, Partitions: []Position{}}
 	names := []string{name}
 	var q kmsg.Request = &kmsg.DescribeGroupsRequest{Version: 6, Groups: names}
@@ -54,9 +54,11 @@ func describeMembers(ctx context.Context, s *api.Server, name, kind string) (*Gr
 	case *kmsg.StreamsGroupDescribeResponse:
 		g.addStreams(&r.Groups[0])
 	}
-	isConnected := api.ConnectedMembers([]*api.Server{s})
 	for i := range g.Members {
-		g.Members[i].isConnected = isConnected(name, g.Members[i].ID)
+		if v.connected[s.NodeID] == nil {
+			v.connected[s.NodeID] = api.ConnectedMembers([]*api.Server{s})
+		}
+		g.Members[i].isConnected = v.connected[s.NodeID](name, g.Members[i].ID)
 	}
 	return g, nil
 }

@@ -131,12 +131,11 @@ func (v view) readGroup(ctx context.Context, name string) (g *Group, err error) 
 		if err != nil {
 			return err
 		}
-		all, err := listGroups(ctx, s)
-		i := slices.IndexFunc(all, func(x kmsg.ListGroupsResponseGroup) bool { return x.Group == name })
-		if err != nil || i < 0 {
+		kind, err := s.GroupType(ctx, name)
+		if err != nil || kind == "" {
 			return err
 		}
-		if g, err = describeMembers(ctx, s, name, all[i].GroupType); err != nil {
+		if g, err = v.describeMembers(ctx, s, name, kind); err != nil {
 			return err
 		}
 		if g.offsets = offsets; g.Type == "share" {

@@ -56,14 +56,18 @@ func (c *Control) WaitPositionsIn(ctx context.Context, group string, members int
 // members. A Fetch has only a client id, which members of other groups can share. So there must be a
 // connection for each of them.
 func (c *Control) checkFetches(ctx context.Context, g *Group, observer *fault.Observer) error {
+	v, err := newView(ctx, c)
+	if err != nil {
+		return err
+	}
 	others := map[fault.Reader]int{}
-	err := eachRunning(ctx, c, func(ctx context.Context, s *api.Server) error {
+	err = eachRunning(ctx, c, func(ctx context.Context, s *api.Server) error {
 		all, err := listGroups(ctx, s)
 		for _, listed := range all {
 			if listed.Group == g.Name || listed.GroupState == "Empty" {
 				continue
 			}
-			other, err := describeMembers(ctx, s, listed.Group, listed.GroupType)
+			other, err := v.describeMembers(ctx, s, listed.Group, listed.GroupType)
 			if err != nil {
 				return err
 			}
@@ -117,7 +121,7 @@ func (c *Control) WaitCaughtUpIn(ctx context.Context, group string, members int,
 		}
 		return nil
 	})
-	switch hint := delay.hint(group); {
+	switch hint := delay.hint(c, group); {
 	case len(c.faults.List()) > 0: // the test may have caused the delay
 	case err == nil:
 		g.Hint = hint

@@ -32,46 +32,67 @@ const (
 )
 
 // Summary returns the clients, the topics with their newest records, the groups with their lag, and the
-// findings. It waits for nothing: the text says which part is missing, and why.
+// findings. Each section begins with what was active last, because a shared broker also has earlier tests.
+// It waits for nothing: the text says which part is missing, and why.
 func (c *Control) Summary(ctx context.Context) (Summary, error) {
 	// The findings come first, because the time may not suffice for all topics.
-	found, err := c.Findings(ctx)
-	findings := section("Findings", slices.Collect(strings.Lines(found.Text)), summaryFindings, err)
-	var topics, groups []string
-	v, groupsErr := newView(ctx, c)
-	topicsErr := groupsErr
-	if groupsErr == nil {
-		groups, groupsErr = v.summarizeGroups(ctx)
-		topics, topicsErr = v.summarizeTopics(ctx)
+	findings := c.summarizeFindings(ctx)
+	topics, groups := section{title: "Topics, with their newest records"}, section{title: "Groups"}
+	if v, err := newView(ctx, c); err == nil {
+		v.summarizeGroups(ctx, &groups)
+		v.summarizeTopics(ctx, &topics)
+	} else {
+		topics.err, groups.err = err, err
 	}
-	text := c.summarizeClients() + section("Topics, with their newest records", topics, summaryTopics, topicsErr) +
-		section("Groups", groups, summaryGroups, groupsErr) + findings
+	text := c.summarizeClients() + topics.String() + groups.String() + findings.String()
 	if stopped := c.notRunning(); stopped != "" {
 		text = "Brokers:" + stopped + "\n" + text
 	}
 	return Summary{text}, nil
 }
 
-// section lists the first entries. With an error, there may be others.
-func section(title string, entries []string, limit int, err error) string {
-	if len(entries) > limit {
-		entries = append(entries[:limit], fmt.Sprintf("and %d more", len(entries)-limit))
+// section is a list in a summary.
+type section struct {
+	title   string
+	entries []string
+	omitted int
+	remark  string // about the omitted entries
+	err     error  // why there may be others
+}
+
+func (s section) String() string {
+	if s.omitted > 0 {
+		s.entries = append(s.entries, fmt.Sprintf("and %d more%s", s.omitted, s.remark))
 	}
-	if err != nil {
-		entries = append(entries, "incomplete: "+err.Error())
+	if s.err != nil {
+		s.entries = append(s.entries, "incomplete: "+s.err.Error())
 	}
-	if len(entries) == 0 {
-		return title + ": none\n"
+	if len(s.entries) == 0 {
+		return s.title + ": none\n"
 	}
-	text := title + ":\n"
-	for _, entry := range entries {
-		text += "  " + strings.TrimSuffix(entry, "\n") + "\n"
+	return s.title + ":\n  " + strings.Join(s.entries, "\n  ") + "\n"
+}
+
+// mostRecent splits a list into the n entries that were active last, and the others. Ties keep their order.
+func mostRecent[T any](all []T, n int, activeAt func(T) time.Time) (recent, others []T) {
+	type timed struct {
+		entry T
+		at    time.Time
 	}
-	return text
+	sorted := make([]timed, len(all))
+	for i, entry := range all { // once, because the times change
+		sorted[i] = timed{entry, activeAt(entry)}
+	}
+	slices.SortStableFunc(sorted, func(a, b timed) int { return b.at.Compare(a.at) })
+	for i := range sorted {
+		all[i] = sorted[i].entry
+	}
+	n = min(n, len(all))
+	return all[:n], all[n:]
 }
 
 func (c *Control) summarizeClients() string {
-	all, overflowed := c.faults.Clients.List()
+	all, overflowed := c.faults.Activity.Clients()
 	if len(all) == 0 {
 		var addresses []string
 		for _, b := range c.Brokers() {
@@ -86,9 +107,10 @@ func (c *Control) summarizeClients() string {
 		if client.Software != "" {
 			name += " (" + client.Software + ")"
 		}
-		names = append(names, name)
+		if !slices.Contains(names, name) {
+			names = append(names, name)
+		}
 	}
-	names = sortedSet(names)
 	if more := len(names) - summaryClients; more > 0 && !overflowed {
 		names = append(names[:summaryClients], fmt.Sprintf("and %d more", more))
 	} else if overflowed {
@@ -97,82 +119,105 @@ func (c *Control) summarizeClients() string {
 	return "Clients: " + strings.Join(names, ", ") + "\n"
 }
 
-// summarizeGroups returns a line for each group, beginning with those that have not caught up.
-func (v view) summarizeGroups(ctx context.Context) ([]string, error) {
-	var names, behind, others []string
-	err := eachRunning(ctx, v.control, func(ctx context.Context, s *api.Server) error {
+// summarizeFindings orders a finding that still holds by the activity of its group or topic.
+func (c *Control) summarizeFindings(ctx context.Context) section {
+	began := c.now(ctx)
+	found, err := c.Findings(ctx)
+	shown, others := mostRecent(slices.Concat(found.Findings, found.Facts), summaryFindings, func(f Finding) time.Time {
+		switch {
+		case f.LastSeen.Before(began):
+			return f.LastSeen
+		case f.Group != "" && c.faults.Activity.OfGroup(f.Group).After(c.faults.Activity.OfTopic(f.Topic)):
+			return c.faults.Activity.OfGroup(f.Group)
+		}
+		return cmp.Or(c.faults.Activity.OfTopic(f.Topic), f.FirstSeen)
+	})
+	s := section{title: "Findings", omitted: len(others), err: err}
+	for _, f := range shown {
+		s.entries = append(s.entries, f.String())
+	}
+	if len(found.Gaps) > 0 {
+		s.err = cmp.Or(err, fmt.Errorf("findings may be missing from %s", strings.Join(found.Gaps, "; ")))
+	}
+	return s
+}
+
+// summarizeGroups adds a line for each group. A stuck group shows no activity, so the remark names those
+// that have members and lag.
+func (v view) summarizeGroups(ctx context.Context, s *section) {
+	var names, behind []string
+	isEmpty := map[string]bool{}
+	s.err = eachRunning(ctx, v.control, func(ctx context.Context, s *api.Server) error {
 		all, err := listGroups(ctx, s)
 		for _, g := range all {
-			names = append(names, g.Group)
+			names, isEmpty[g.Group] = append(names, g.Group), g.GroupState == "Empty"
 		}
 		return err
 	})
-	if err == nil && len(names) == 0 && v.control.notRunning() != "" {
-		err = errors.New("a stopped broker may coordinate groups")
+	if s.err == nil && len(names) == 0 && v.control.notRunning() != "" {
+		s.err = errors.New("a stopped broker may coordinate groups")
 	}
-	for _, name := range sortedSet(names) {
-		g, groupErr := v.describeGroup(ctx, name, scope{withGone: true})
-		if groupErr != nil {
-			err = cmp.Or(err, fmt.Errorf("group %q: %w", name, groupErr))
-			continue
+	shown, others := mostRecent(sortedSet(names), summaryGroups, v.control.faults.Activity.OfGroup)
+	s.omitted = len(others)
+	for i, name := range slices.Concat(shown, slices.DeleteFunc(others, func(name string) bool { return isEmpty[name] })) {
+		switch g, err := v.describeGroup(ctx, name, scope{withGone: true}); {
+		case err != nil:
+			s.err = cmp.Or(s.err, fmt.Errorf("group %q: %w", name, err))
+		case i < len(shown):
+			s.entries = append(s.entries, g.summary())
+		case slices.ContainsFunc(g.Partitions, func(p Position) bool { return !p.CaughtUp }):
+			behind = append(behind, printable([]byte(name)))
 		}
-		lags, topics := map[string]int64{}, []string{}
-		for _, p := range g.Partitions {
-			if topics = append(topics, p.Topic); !p.CaughtUp {
-				lags[p.Topic] += max(p.Lag, 1) // an open transaction counts
-			}
-		}
-		topics = sortedSet(topics)
-		slices.SortStableFunc(topics, func(a, b string) int { return cmp.Compare(lags[b], lags[a]) })
-		line := fmt.Sprintf("%s: %s, members: %d", printable([]byte(name)), g.State, len(g.Members))
-		for _, topic := range topics[:min(len(topics), summaryLags)] {
-			line += fmt.Sprintf(", lag in %s: %d", topic, lags[topic])
-		}
-		if len(topics) > summaryLags {
-			line += fmt.Sprintf(", and %d more topics", len(topics)-summaryLags)
-		}
-		if len(lags) > 0 {
-			behind = append(behind, line)
-		} else {
-			others = append(others, line)
-		}
-	}
-	return append(behind, others...), err
-}
-
-// summarizeTopics returns an entry for each topic, beginning with the one that has the newest record.
-func (v view) summarizeTopics(ctx context.Context) (entries []string, err error) {
-	type tail struct {
-		topic, note string
-		records     []Record
-		newest      int64
-	}
-	var tails []tail
-	for t := range v.Topics() {
-		if strings.HasPrefix(t.Name, "__") || t.Name == v.server.SchemaTopic {
-			continue
-		}
-		x := tail{topic: t.Name, newest: -2} // a record without a timestamp has -1
-		if x.records, x.note = v.newestRecords(ctx, t.Name, len(t.Partitions)); len(x.records) > 0 {
-			x.newest = x.records[len(x.records)-1].Timestamp
-		}
-		if err = ctx.Err(); err != nil {
+		if len(behind) == summaryGroups {
 			break
 		}
-		tails = append(tails, x)
-		slices.SortFunc(tails, func(a, b tail) int { return cmp.Or(cmp.Compare(b.newest, a.newest), cmp.Compare(a.topic, b.topic)) })
-		if len(tails) > summaryTopics {
-			tails, entries = tails[:summaryTopics], append(entries, "") // only counted
+	}
+	if len(behind) > 0 {
+		s.remark = ", including these with members and lag: " + strings.Join(behind, ", ")
+	}
+}
+
+// summary returns a line with the group's largest lags.
+func (g *Group) summary() string {
+	lags, topics := map[string]int64{}, []string{}
+	for _, p := range g.Partitions {
+		if topics = append(topics, p.Topic); !p.CaughtUp {
+			lags[p.Topic] += max(p.Lag, 1) // an open transaction counts
 		}
 	}
-	var shown []string
-	for _, x := range tails {
-		entry := x.topic + x.note
+	topics = sortedSet(topics)
+	slices.SortStableFunc(topics, func(a, b string) int { return cmp.Compare(lags[b], lags[a]) })
+	line := fmt.Sprintf("%s: %s, members: %d", printable([]byte(g.Name)), g.State, len(g.Members))
+	for _, topic := range topics[:min(len(topics), summaryLags)] {
+		line += fmt.Sprintf(", lag in %s: %d", topic, lags[topic])
+	}
+	if len(topics) > summaryLags {
+		line += fmt.Sprintf(", and %d more topics", len(topics)-summaryLags)
+	}
+	return line
+}
+
+// summarizeTopics adds an entry for each topic. Timestamps do not order them, because clients choose those.
+func (v view) summarizeTopics(ctx context.Context, s *section) {
+	var names []string
+	for t := range v.Topics() {
+		if !strings.HasPrefix(t.Name, "__") && t.Name != v.server.SchemaTopic {
+			names = append(names, t.Name)
+		}
+	}
+	shown, others := mostRecent(sortedSet(names), summaryTopics, v.control.faults.Activity.OfTopic)
+	s.omitted = len(others)
+	for _, topic := range shown {
+		records, note := v.newestRecords(ctx, topic, len(v.Topic(topic).Partitions))
+		if s.err = ctx.Err(); s.err != nil {
+			return
+		}
 		// A registry that does not respond must not use up the caller's time.
 		decodeCtx, cancel := context.WithTimeout(ctx, 200*time.Millisecond)
-		_ = v.control.decode(decodeCtx, x.records) // the bytes are shown instead
+		_ = v.control.decode(decodeCtx, records) // the bytes are shown instead
 		cancel()
-		for _, r := range x.records {
+		entry := topic + note
+		for _, r := range records {
 			entry += fmt.Sprintf("\n    partition %d, offset %d: key %s, value %s", r.Partition, r.Offset,
 				readable(r.Key, r.ReadableKey), readable(r.Value, r.ReadableValue))
 			var headers []string // a dead letter has its reason there
@@ -183,9 +228,8 @@ func (v view) summarizeTopics(ctx context.Context) (entries []string, err error)
 				entry += ", headers " + printable([]byte(strings.Join(headers, ", ")))
 			}
 		}
-		shown = append(shown, entry)
+		s.entries = append(s.entries, entry)
 	}
-	return append(shown, entries...), err
 }
 
 // newestRecords returns the last records that a read_committed consumer gets, oldest first, and a remark.

@@ -150,11 +150,12 @@ type Unnoticed struct {
 func (s *Subscriptions) Unnoticed(group string, withGone bool, now time.Time) (all []Unnoticed) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for name, members := range s.groups {
+	groups := s.groups
+	if group != "" {
+		groups = map[string]map[subscriberID]*subscriber{group: s.groups[group]}
+	}
+	for name, members := range groups {
 		for _, m := range members {
-			if group != "" && name != group {
-				break
-			}
 			for _, l := range m.lookups {
 				// It only consumes, so another client with its id has seen the topic, or its handler is busy.
 				mustRejoin := l.Client.IsLibrdkafka() && !l.Creates

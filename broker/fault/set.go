@@ -21,7 +21,7 @@ const (
 // Set has the faults of all brokers in a process. It is safe for concurrent use.
 type Set struct {
 	Subscriptions Subscriptions
-	Clients       Clients
+	Activity      *Activity
 
 	state       atomic.Pointer[State]
 	hasRegistry atomic.Bool // see AroundRegistry
@@ -42,7 +42,7 @@ type State struct {
 
 // NewSet returns a Set without faults.
 func NewSet() *Set {
-	s := &Set{byID: map[int64]*Fault{}}
+	s := &Set{Activity: newActivity(), byID: map[int64]*Fault{}}
 	s.state.Store(&State{set: s, refetch: make(chan struct{})})
 	return s
 }

@@ -28,12 +28,15 @@ type Subscriptions struct {
 	size   int
 	// lookups has the latest Metadata requests that named a missing topic, oldest first.
 	lookups []*lookup
+	readers map[findings.Reader]int // the connections that have it in their reads
 }
 
 // Connection is a connection of a consumer.
 type Connection struct {
 	IsClosed atomic.Bool
-	group    string // of its last FindCoordinator; guarded by Subscriptions.mu
+	// These fields are guarded by Subscriptions.mu.
+	group string            // of its last FindCoordinator
+	reads []findings.Reader // see NoteReads
 }
 
 // subscriberID has a member id, or the connection of a consumer that assigns partitions manually.
@@ -43,6 +46,8 @@ type subscriberID struct {
 }
 
 type subscriber struct {
+	client           findings.Client
+	isNamed          bool
 	topics           []string // sorted
 	pattern          string
 	lookups          []*lookup // as of its last join
@@ -70,9 +75,9 @@ type MemberRequest struct {
 	Topics        []string // nil if unchanged
 	Pattern       *string  // nil if unchanged
 	Joins, Leaves bool
-	// Client and At are set only for a JoinGroup.
-	Client findings.Client
-	At     time.Time
+	Client        findings.Client
+	IsNamed       bool      // its connections name a library that is known to poll
+	At            time.Time // set only for a JoinGroup
 }
 
 // NoteMember records a join, heartbeat or departure.
@@ -93,7 +98,7 @@ func (s *Subscriptions) NoteMember(c *Connection, r MemberRequest) {
 	if r.Joins {
 		*m = subscriber{joinedOn: c}
 	}
-	m.seenOn, m.isRecent = c, true
+	m.client, m.isNamed, m.seenOn, m.isRecent = r.Client, r.IsNamed, c, true
 	if m.hasLeft = m.hasLeft || r.Leaves; m.hasLeft {
 		return
 	}
@@ -188,6 +193,7 @@ type Wanted struct {
 	// Manual has the topics of NoteOffsetFetch. It is empty if any member counts, because members and
 	// tools fetch offsets too.
 	Manual []string
+	Client findings.Client // of any member
 }
 
 // Of returns what the expected consumers of a group want, and optionally those that are gone.
@@ -201,7 +207,7 @@ func (s *Subscriptions) Of(group string, withGone bool) (w Wanted) {
 		case id.manual != nil:
 			w.Manual = append(w.Manual, m.topics...)
 		default:
-			hasMembers, w.Topics = true, append(w.Topics, m.topics...)
+			hasMembers, w.Client, w.Topics = true, m.client, append(w.Topics, m.topics...)
 			if m.pattern == "" {
 				continue
 			}

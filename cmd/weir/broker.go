@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -79,7 +80,7 @@ func runBroker(flags settingFlags, p process) (err error) {
 	defer flags.ephemeral.clean(log)()
 	warn(log, warnings)
 	if err == nil {
-		err = flags.ephemeral.secured.Check(static)
+		err = cmp.Or(flags.ephemeral.rejectUnknown(flags.sets, warnings), flags.ephemeral.secured.Check(static))
 	}
 	if err != nil {
 		return err

@@ -159,3 +159,56 @@ func TestRegistryFault(t *testing.T) {
 	postFor(t, a["reset_url"], "", 200, "reset")
 	checkUsers(t, subjects, []userRequest{{"", "", "GET", 200, "[]"}})
 }
+
+func TestSummaryHasRejectionsOfHTTPServices(t *testing.T) {
+	t.Parallel()
+	input, _ := pipe(t)
+	a := startEphemeral(t, t.TempDir(), input, "broker", "--set", "cluster.id=shop").addresses
+	send := func(url, contentType, body string) {
+		resp, err := http.Post(url, "application/"+contentType, strings.NewReader(body))
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer resp.Body.Close()
+		if _, err := io.ReadAll(resp.Body); err != nil {
+			t.Fatal(err)
+		}
+	}
+	summary, subject := a["control_url"]+"/summary/get", a["schema_registry_url"]+"/subjects/orders-value"
+	send(subject, "json", `{"schema": "\"string\""}`)
+	postFor(t, summary, "", 200, `/subjects/orders-value\" with status 404`)
+	send(subject+"/versions", "json", `{"schema": "\"string\""}`)
+	postFor(t, summary, "", 200, "Findings: none")
+
+	send(subject+"/versions", "json", `{"schema": "\"int\""}`)
+	send(a["rest_url"]+"/topics/orders", "vnd.kafka.json.v2+json", `{"records": []}`)
+	send(a["rest_url"]+"/v3/clusters/shop/topics/orders/records", "json", `{"value": {"type": "XML"}}`) // its status is 200
+	for _, want := range []string{
+		`The schema registry rejected 1 request \"POST /subjects/orders-value/versions\" with status 409`, "is incompatible",
+		`The REST proxy rejected 1 request \"POST /topics/orders\" with status 422`, `/topics/orders/records\" with status 4`,
+	} {
+		postFor(t, summary, "", 200, want)
+	}
+	postFor(t, a["reset_url"], "", 200, "reset")
+	postFor(t, summary, "", 200, "Findings: none")
+}
+
+// The sample of keys is kept between writes, and follows the topic.
+func TestWriteWarnsOfAnotherPartitioner(t *testing.T) {
+	t.Parallel()
+	input, _ := pipe(t)
+	a := startEphemeral(t, t.TempDir(), input, "broker", "--set", "num.partitions=12").addresses
+	write := func(key, partitioner, want string) {
+		t.Helper()
+		body := `{"topic": "orders", "partitioner": "` + partitioner + `", "records": [{"key": "` + key + `"}]}`
+		postFor(t, a["control_url"]+"/records/write", body, 200, want)
+	}
+	const noWarning = "}]}"
+	for range 2 {
+		write("anna", "murmur2", noWarning)
+		write("bob", "murmur2", noWarning)
+		write("carl", "crc32", "does not fit 2 of 2 sampled keys")
+		write("dora", "murmur2", "does not fit 1 of 3 sampled keys")
+		postFor(t, a["reset_url"], "", 200, "reset")
+	}
+}

@@ -76,7 +76,12 @@ func (e *ephemeralBroker) addDefaults(given []config.Source) (_ []config.Source,
 		"control.enable":  "true",
 		"test.timing":     "quick",
 	}
-	maps.Copy(defaults, config.ForTests())
+	for _, source := range given {
+		if timing, ok := source.Lookup("test.timing"); ok {
+			defaults["test.timing"] = timing
+		}
+	}
+	maps.Copy(defaults, config.ForTests(defaults["test.timing"]))
 	isGiven := func(key string) bool {
 		return slices.ContainsFunc(given, func(s config.Source) bool {
 			_, ok := s.Lookup(key)
@@ -106,6 +111,21 @@ func (e *ephemeralBroker) addDefaults(given []config.Source) (_ []config.Source,
 		e.sources = append(e.sources, config.FromMap(ephemeralFlag, map[string]string{"zookeeper.connect": ""}))
 	}
 	return e.sources, nil
+}
+
+// rejectUnknown fails for a config of --set that does not exist, because the test would run without it. Files,
+// variables and --override are Kafka's ways to give a config, and stay as tolerant as Kafka.
+func (e *ephemeralBroker) rejectUnknown(sets []string, warnings []config.Warning) error {
+	for _, w := range warnings {
+		isFromSet := slices.ContainsFunc(sets, func(set string) bool {
+			name, _, _ := strings.Cut(set, "=")
+			return strings.TrimSpace(name) == w.Key
+		})
+		if e.on && w.IsUnknown && isFromSet {
+			return errors.New(w.Text)
+		}
+	}
+	return nil
 }
 
 // markNew marks the directories that a reset may empty, before the broker writes to them.

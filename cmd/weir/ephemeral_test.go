@@ -283,6 +283,44 @@ func TestEphemeralDoesNotStart(t *testing.T) {
 	}
 }
 
+func TestEphemeralRejectsMisspelledConfig(t *testing.T) {
+	t.Parallel()
+	const misspelled = "auto.create.topic.enable=false"
+	out, err := command(t, "broker", "--ephemeral", "--set", misspelled).CombinedOutput()
+	if err == nil || !strings.HasSuffix(string(out), "did you mean auto.create.topics.enable?\n") {
+		t.Errorf("%v, %s", err, out)
+	}
+	input, _ := pipe(t)
+	startEphemeral(t, t.TempDir(), input, "broker", "--override", misspelled, "--set", "zookeeper.session.timeout.ms=1000")
+}
+
+// Only on a test broker does test.timing=kafka change other defaults.
+func TestKafkasTiming(t *testing.T) {
+	t.Parallel()
+	const variable, delay = "WEIR_TEST_TIMING=kafka", "group.initial.rebalance.delay.ms"
+	for name, tc := range map[string]struct {
+		environ, sets []string
+		isEphemeral   bool
+		delay         int
+		isKafka       bool
+	}{
+		"default":          {isEphemeral: true},
+		"variable":         {environ: []string{variable}, isEphemeral: true, delay: 3000, isKafka: true},
+		"explicit timing":  {environ: []string{variable}, sets: []string{"test.timing=quick"}, isEphemeral: true},
+		"explicit delay":   {sets: []string{delay + "=7", "test.timing=kafka"}, isEphemeral: true, delay: 7, isKafka: true},
+		"any other broker": {environ: []string{variable}, delay: 3000},
+	} {
+		flags := settingFlags{sets: append(tc.sets, "log.dirs="+t.TempDir()), ephemeral: ephemeralBroker{on: tc.isEphemeral}}
+		s, _, err := flags.resolve(tc.environ)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if s.Int(delay) != tc.delay || s.Bool("internal.kafka.timing") != tc.isKafka {
+			t.Errorf("%s: the delay is %d, and Kafka's errors are %v", name, s.Int(delay), s.Bool("internal.kafka.timing"))
+		}
+	}
+}
+
 // The services of a broker forget what a test has done, but schema ids stay readable. A directory
 // that was not created for tests is not reset.
 func TestResetOfServices(t *testing.T) {

@@ -40,7 +40,7 @@ func (f *settingFlags) add(c *cobra.Command) {
 	c.Flags().StringVar(&f.kafkaData, "kafka-data", "",
 		"after Apache Kafka has run on the same directories: `again` uses Kafka's data and deletes Weir's, "+
 			"keep uses Weir's; the same as --set kafka.data=again")
-	c.Flags().StringArrayVar(&f.overrides, "override", nil, "the same as --set")
+	c.Flags().StringArrayVar(&f.overrides, "override", nil, "as --set, but an unknown config never fails the start")
 	if err := c.Flags().MarkHidden("override"); err != nil {
 		panic(err) // there is no such flag
 	}

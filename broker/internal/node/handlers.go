@@ -58,6 +58,7 @@ func (sv *serving) startCoordinators(isBroker bool) {
 		sv.tasks.start(func() { settler.Run(sv.ctx) })
 	}
 	sv.cluster.raft.Subscribe(sv.api.Observer.Apply)
+	sv.cluster.raft.Subscribe(sv.api.OnMetadataChanged)
 	sv.tasks.start(func() { sv.api.Observer.Run(sv.ctx) })
 	if sv.settings.Bool("group.remove.disconnected.members") {
 		connections := func() func(group, member string) bool { return api.ConnectedMembers([]*api.Server{sv.api}) }
@@ -128,6 +129,7 @@ func (sv *serving) newAPI() *api.Server {
 			newID),
 		FetchMaxBytes: int32(sv.settings.Int("fetch.max.bytes")),
 		QuickTiming:   sv.settings.HasQuickTiming(),
+		KafkaTiming:   sv.settings.Bool("internal.kafka.timing"),
 		Telemetry: telemetry.New(telemetry.Config{
 			MaxBytes: sv.settings.Int("telemetry.max.bytes"),
 			Now:      sv.cfg.Now,

@@ -94,6 +94,17 @@ func (m *Machine) ListGroups(
 	return s.effects
 }
 
+// Type replies with the type that ListGroups has for a group, or "" if the group does not exist.
+func (m *Machine) Type(now int64, t coordinator.Token, id string) coordinator.Effects {
+	s, kind := m.startStep(now), ""
+	s.effects.Report = true
+	if g := m.groups[id]; g != nil {
+		kind = protocolOf(g).kind()
+	}
+	s.reply(t, kind)
+	return s.effects
+}
+
 // DeleteGroup handles one group of a DeleteGroups request (42). The reply is a
 // *kmsg.DeleteGroupsResponseGroup.
 func (m *Machine) DeleteGroup(now int64, t coordinator.Token, id string) coordinator.Effects {

@@ -85,9 +85,7 @@ func fetchRecords(s *Server, c *Call, q *kmsg.FetchRequest) (Response, error) {
 		o.Release()
 		return nil, err
 	}
-	if o.isQuick = !o.follower && s.isQuickPoll(c, q.MinBytes, o.maxWait); o.isQuick {
-		o.interrupt = o.session.allowInterrupt(false)
-	}
+	o.planQuickPoll(c, q.MinBytes)
 	o.prepareReads()
 	o.moveErrorsToEnd()
 	o.sortByBacklog()

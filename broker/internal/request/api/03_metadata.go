@@ -58,12 +58,19 @@ func metadata(s *Server, c *Call, q *kmsg.MetadataRequest) (Response, error) {
 	}
 	w = newMetadataWork(s, c, q)
 	who, clientID := c.quotaClient(true), slices.Clone(c.Header.ClientID)
-	return respondLater(s.Log, func() Response {
-		s.created.create(s, w.create, w.who, who)
-		w.img = s.Image()
+	respond := func() Response {
 		hooks.onTopicsMissing(w)
 		hooks.onMetadata(w, clientID)
 		return w.response()
+	}
+	if !s.savesRetry(c.Session) {
+		s.created.start(s, w.create, w.who, who, kafkasCreationTime)
+		return respond(), nil
+	}
+	return respondLater(s.Log, func() Response {
+		s.created.create(s, w.create, w.who, who)
+		w.img = s.Image()
+		return respond()
 	}), nil
 }
 

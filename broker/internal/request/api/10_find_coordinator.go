@@ -68,6 +68,11 @@ func findCoordinator(s *Server, c *Call, q *kmsg.FindCoordinatorRequest) (Respon
 	if t := s.Image().Topic(coordinators.topic); t != nil && !coordinators.loadingHere(s, t, keys) {
 		return answer(), nil
 	}
+	if !s.savesRetry(c.Session) {
+		resp := answer()
+		s.created.start(s, []string{coordinators.topic}, nil, nil, kafkasCreationTime)
+		return resp, nil
+	}
 	return respondLater(s.Log, func() Response {
 		if s.Image().Topic(coordinators.topic) == nil {
 			s.created.create(s, []string{coordinators.topic}, nil, nil)

@@ -47,6 +47,10 @@ func initProducerID(s *Server, c *Call, q *kmsg.InitProducerIDRequest) (Response
 		resp.ProducerEpoch = 0
 		return resp, nil
 	}
+	if !s.savesRetry(c.Session) {
+		resp.ErrorCode = int16(protocol.CoordinatorLoadInProgress)
+		return resp, nil
+	}
 	return respondLater(s.Log, func() Response {
 		if ids := s.producers.waitForBlock(s, 1, coming, producerIDWait); ids.left() > 0 {
 			resp.ProducerID = ids.first

@@ -111,7 +111,7 @@ func shareFetch(s *Server, c *Call, q *kmsg.ShareFetchRequest) (Response, error)
 			s.quickPolls.Add(1)
 			defer s.quickPolls.Add(-1)
 			d = min(d, s.quickInterval())
-			o.fetch.Extend = func() time.Duration { return s.extendQuickPoll(kmsg.ShareFetch, deadline) }
+			o.fetch.Extend = func() time.Duration { return s.extendQuickPoll(s.hasFault(kmsg.ShareFetch), deadline) }
 		}
 		o.fetch.Wait(ctx, d)
 		resp := call.respond(finish)

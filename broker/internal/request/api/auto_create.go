@@ -16,6 +16,10 @@ import (
 // UNKNOWN_TOPIC_OR_PARTITION and tries again, as it always does with Kafka. The creation continues.
 const autoCreateWait = time.Second
 
+// kafkasCreationTime is about what Kafka needs to create a topic. Without it, a test broker with Kafka's timing would
+// hide UNKNOWN_TOPIC_OR_PARTITION from a client that sends two requests in a row, as librdkafka does.
+const kafkasCreationTime = 80 * time.Millisecond
+
 // creations holds the topics that this broker is creating for clients. If a thousand clients
 // request the same new topic, the controller gets one request. The zero value is empty.
 type creations struct {
@@ -28,8 +32,22 @@ type creations struct {
 // shows which topics exist: as in Kafka, a topic that could not be created is unknown. The new
 // partitions count against the quota of the client; nil means no quota.
 func (k *creations) create(s *Server, names []string, who *Session, client *controller.Client) {
+	timeout := time.NewTimer(autoCreateWait)
+	defer timeout.Stop()
+	for _, done := range k.start(s, names, who, client, 0) {
+		select {
+		case <-done:
+		case <-timeout.C:
+			return
+		}
+	}
+}
+
+// start is create without the wait, and after a delay. Each channel is closed when a result is known.
+func (k *creations) start(
+	s *Server, names []string, who *Session, client *controller.Client, delay time.Duration,
+) (wait []chan struct{}) {
 	var mine []string
-	var wait []chan struct{}
 	k.mu.Lock()
 	for _, name := range names {
 		done, ok := k.inFlight[name]
@@ -48,21 +66,16 @@ func (k *creations) create(s *Server, names []string, who *Session, client *cont
 	}
 	k.mu.Unlock()
 	if len(mine) > 0 {
+		mayProceed := s.beginDelay(delay)
 		respondLater(s.Log, func() Response {
 			defer k.finish(mine)
-			k.submit(s, mine, who, client)
+			if mayProceed() {
+				k.submit(s, mine, who, client)
+			}
 			return nil
 		})
 	}
-	timeout := time.NewTimer(autoCreateWait)
-	defer timeout.Stop()
-	for _, done := range wait {
-		select {
-		case <-done:
-		case <-timeout.C:
-			return
-		}
-	}
+	return wait
 }
 
 func (k *creations) finish(names []string) {

@@ -51,7 +51,7 @@ func TestQuickTimingSparesFollowers(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			b := newFetchBed(t)
 			b.s.QuickTiming = true
-			f := b.send(&Session{Principal: "User:a"}, longPoll(b, replica), nil)
+			f := b.send(&Session{Principal: "User:a", SoftwareName: "kgo"}, longPoll(b, replica), nil)
 			time.Sleep(2 * minQuickInterval) // virtual; outlasts only a quick poll
 			if f.isDone() != want {
 				t.Errorf("replica id %d: the request has ended early: %v, want %v", replica, !want, want)

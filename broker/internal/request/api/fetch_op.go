@@ -53,15 +53,16 @@ type fetchOp struct {
 	urgent     bool        // do not wait: there is an error, a diverging epoch or a preferred replica
 	isUnsorted bool        // addChanged has appended to parts
 	// elsewhere is the number of partitions whose next records lie elsewhere, and were not read.
-	elsewhere  int
-	olderBytes int // size of the records that lay elsewhere, and were read
-	wake       chan struct{}
-	interrupt  <-chan struct{} // see Session.Interrupt
-	timer      *time.Timer
-	check      fetchCheck
-	maxWait    time.Duration
-	isQuick    bool        // see quick_timing.go
-	mustEnd    atomic.Bool // set by EndWait
+	elsewhere     int
+	olderBytes    int // size of the records that lay elsewhere, and were read
+	wake          chan struct{}
+	interrupt     <-chan struct{} // see Session.Interrupt
+	timer         *time.Timer
+	check         fetchCheck
+	maxWait       time.Duration
+	isQuick       bool        // see quick_timing.go
+	isKnownToPoll bool        // its library is
+	mustEnd       atomic.Bool // set by EndWait
 	// idleDeadline replaces the deadline until a partition changes, unless it is zero.
 	idleDeadline time.Time
 	// awaitsWatermark is set while a new high watermark would shorten the wait: see watermarkLinger.

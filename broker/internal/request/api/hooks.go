@@ -1,10 +1,15 @@
 package api
 
 import (
+	"context"
+	"time"
+
 	"weir/broker/fault"
 	"weir/broker/internal/request/observer"
 	"weir/broker/internal/request/stale"
+	"weir/controller"
 	"weir/internal/report/findings"
+	"weir/internal/sys/steady"
 )
 
 // hooks is the state of one request for the three features that Kafka does not have: resets
@@ -43,9 +48,10 @@ import (
 //     none is tracked.
 type hooks struct {
 	s          *Server
-	observed   *observer.Conn // nil if the Observer does not see the request
-	tracked    *stale.Conn    // nil if resets do not concern the request
-	generation int64          // of Server.Stale when the tracking began
+	observed   *observer.Conn   // nil if the Observer does not see the request
+	listed     *findings.Client // see sessionHooks
+	tracked    *stale.Conn      // nil if resets do not concern the request
+	generation int64            // of Server.Stale when the tracking began
 	// refetch is closed when a Fetch or ShareFetch must return without records: see fault.State.Refetch.
 	refetch <-chan struct{}
 }
@@ -56,13 +62,32 @@ type sessionHooks struct {
 	tracked    *stale.Conn       // nil until a request is tracked
 	subscriber *fault.Connection // nil until it is in fault.Subscriptions, which outlives the connection
 	hasFetched bool              // as a consumer
-	wasListed  bool              // offered to fault.Clients
-	listed     *findings.Client  // nil unless fault.Clients counts the connection
+	wasListed  bool              // offered to fault.Activity
+	listed     *findings.Client  // nil unless fault.Activity counts the connection
 }
 
 // beginHooks returns the hooks of a request that resets do not concern, or not yet.
 func (s *Server) beginHooks(c *Call) hooks {
-	return hooks{s: s, observed: s.observedConn(c)}
+	h := hooks{s: s, observed: s.observedConn(c)}
+	h.listed = c.Session.hooks.listed
+	return h
+}
+
+// noteRecords tells the control API, if there is one, that the client has written or got records.
+func (h hooks) noteRecords() {
+	if h.listed != nil {
+		h.s.Faults.Activity.NoteClient(*h.listed, 0)
+	}
+}
+
+// OnMetadataChanged tells the control API, if there is one, about new topics. It is a raft.Subscriber.
+func (s *Server) OnMetadataChanged(_, _ *controller.Image, d *controller.Delta) {
+	for i := 0; s.Faults != nil && i < len(d.Topics); i++ {
+		// A broker that restarts sees all topics as new.
+		if t := &d.Topics[i]; t.Old == nil && s.Faults.Activity.OfTopic(t.Topic.Name).IsZero() {
+			s.Faults.Activity.NoteTopic(t.Topic.Name, s.Now())
+		}
+	}
 }
 
 // observedConn identifies the client to the Observer. It returns nil if the request is not observed.
@@ -74,8 +99,9 @@ func (s *Server) observedConn(c *Call) *observer.Conn {
 	who.hooks.observed.Identify(c.Header.ClientID, who.RemoteHost, who.SoftwareName, who.Peer)
 	if x := &who.hooks; s.Faults != nil && !x.wasListed {
 		x.wasListed = true
-		if client := x.observed.Client(); !client.IsWeir() && s.Faults.Clients.Connected(client) {
+		if client := x.observed.Client(); !client.IsWeir() {
 			x.listed = new(client)
+			s.Faults.Activity.NoteClient(client, 1)
 		}
 	}
 	return &who.hooks.observed
@@ -107,14 +133,23 @@ func (s *Server) mayPredateReset(who *Session) bool {
 	return s.Stale.Generation() > 0 && who.Peer != nil && who.Peer.HasClosed()
 }
 
+// beginDelay returns a function that waits for d, and reports whether the same test still runs.
+func (s *Server) beginDelay(d time.Duration) func() bool {
+	generation := s.Stale.Generation()
+	return func() bool {
+		return d == 0 || steady.Sleep(context.Background(), d) == nil && s.Stale.Generation() == generation
+	}
+}
+
 // onDisconnected ends a connection for all three features.
 func (s *Server) onDisconnected(who *Session) {
 	x := &who.hooks
 	if x.subscriber != nil {
 		x.subscriber.IsClosed.Store(true)
+		s.Faults.Subscriptions.NoteReads(x.subscriber, nil)
 	}
 	if x.listed != nil {
-		s.Faults.Clients.Disconnected(*x.listed)
+		s.Faults.Activity.NoteClient(*x.listed, -1)
 	}
 	if x.tracked != nil {
 		s.Stale.Closed(x.tracked)

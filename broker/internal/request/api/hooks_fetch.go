@@ -35,6 +35,7 @@ func (s *Server) beginFetch(c *Call, q *kmsg.FetchRequest, isFollower bool) hook
 		return h
 	}
 	if h.observed = s.observedConn(c); h.observed != nil {
+		h.listed = c.Session.hooks.listed
 		s.Observer.Fetched(h.observed, c.Received, q, func(topic string) bool {
 			return s.allows(c.Session, acl.Read, acl.Topic, topic)
 		})
@@ -55,6 +56,31 @@ func (h hooks) onFetchPlanned(c *Call, o *fetchOp) error {
 		return c.injection.injectIntoFetch(o)
 	}
 	return nil
+}
+
+// readsAsMember reports whether a planned Fetch can be that of a member whose group reads its topics. Only a broker with
+// the control API can tell. An incremental Fetch lacks the idle partitions, so the first of its session counts.
+func (h hooks) readsAsMember(o *fetchOp) bool {
+	if h.s.Faults == nil || h.observed == nil {
+		return false
+	}
+	if !o.fetch.Incremental {
+		var reads []findings.Reader
+		for i := range o.parts {
+			if p := &o.parts[i]; p.code == protocol.None { // the name is the image's
+				reads = append(reads, findings.NewReader(h.observed.Client(), findings.Partition{Topic: p.name, Index: p.id.Partition}))
+			}
+		}
+		h.s.Faults.Subscriptions.NoteReads(o.session.subscriber(), reads)
+	}
+	isMember, _ := h.s.Faults.Subscriptions.ReadsAsMember(o.session.subscriber())
+	return isMember
+}
+
+// mayBeOtherReader reports whether a Fetch for which readsAsMember was true may still belong to another reader.
+func (h hooks) mayBeOtherReader(o *fetchOp) bool {
+	_, isAmbiguous := h.s.Faults.Subscriptions.ReadsAsMember(o.session.hooks.subscriber)
+	return isAmbiguous
 }
 
 // failStaleOffsets fails the partitions in which a consumer continues at its position from before a
@@ -141,6 +167,7 @@ func (h hooks) onFetchFinished(p *fetchPart) (mustWithdraw bool) {
 	}
 	if p.res.Records.Size > 0 && !mustWithdraw {
 		h.s.Observer.Delivered(h.observed, p.id, p.name, p.req.Offset, p.res.HighWatermark)
+		h.noteRecords()
 	}
 	return mustWithdraw
 }

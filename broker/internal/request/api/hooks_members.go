@@ -31,8 +31,8 @@ func (h hooks) onTopicLookup(w *metadataWork, q *kmsg.MetadataRequest) {
 	if h.s.Faults != nil && h.observed != nil && 0 < len(w.names) && len(w.names) <= fault.MaxLookupTopics {
 		lookup := fault.Lookup{Client: h.observed.Client(), Creates: q.AllowAutoTopicCreation, Topics: w.names}
 		h.s.Faults.Subscriptions.NoteLookup(w.who.subscriber(), lookup, func(topic string) bool {
-			// A topic that is about to be created is in the response.
-			return w.img.Topic(topic) != nil || slices.Contains(w.create, topic) || topicNameProblem(topic) != ""
+			isAwaited := h.s.savesRetry(w.who) && slices.Contains(w.create, topic) // and so in the response
+			return w.img.Topic(topic) != nil || isAwaited || topicNameProblem(topic) != ""
 		}, h.s.Now())
 	}
 }
@@ -117,15 +117,15 @@ func (s *Server) noteSubscription(c *Call, group, member string, joins bool) {
 	}
 	// At its first join, a classic member has only the uuid that will end its id.
 	r := fault.MemberRequest{Group: group, Member: member[max(len(member)-uuidLength, 0):], Joins: joins}
+	if conn := s.observedConn(c); conn != nil {
+		r.Client, r.IsNamed = conn.Client(), findings.IsKnownToPoll(c.Session.SoftwareName)
+	}
 	switch q := c.Body.(type) {
 	case *kmsg.JoinGroupRequest:
 		if q.ProtocolType == "consumer" && len(q.Protocols) > 0 {
 			var subscription kmsg.ConsumerMemberMetadata
 			_ = subscription.ReadFrom(q.Protocols[0].Metadata) // the topics are readable even with a wrong version
-			r.Topics = subscription.Topics
-			if conn := s.observedConn(c); conn != nil {
-				r.Client, r.At = conn.Client(), c.Received
-			}
+			r.Topics, r.At = subscription.Topics, c.Received
 		}
 	case *kmsg.LeaveGroupRequest:
 		r.Leaves = true
@@ -145,6 +145,9 @@ func (s *Server) noteSubscription(c *Call, group, member string, joins bool) {
 		}
 	}
 	s.Faults.Subscriptions.NoteMember(c.Session.subscriber(), r)
+	if r.Joins || r.Leaves {
+		s.Faults.Activity.NoteGroup(group, c.Received)
+	}
 }
 
 // SkippedByReset returns the partitions in which a group has committed records that it never received because of

@@ -150,3 +150,35 @@ func (f commitFilter) onOffsetCommit(m *group.Machine, q *kmsg.OffsetCommitReque
 	}
 	q.Topics = nil
 }
+
+// observeCommit reports the offsets of a commit that has succeeded, and ignores other requests.
+func (h hooks) observeCommit(request kmsg.Request) {
+	isConsumer := true // and no tool that moves offsets
+	note := func(group, topic string, index int32, offset int64) {
+		t := h.s.Image().Topic(topic)
+		if t == nil {
+			return
+		}
+		if isConsumer {
+			h.s.Observer.Committed(group, t, index, offset)
+		}
+		if h.s.Faults != nil {
+			h.s.Faults.Activity.NoteCommit(group, findings.Partition{Topic: t.Name, Index: index}, offset, h.s.Now())
+		}
+	}
+	switch q := request.(type) {
+	case *kmsg.OffsetCommitRequest:
+		isConsumer = q.MemberID != ""
+		for _, t := range q.Topics {
+			for _, p := range t.Partitions {
+				note(q.Group, t.Topic, p.Partition, p.Offset)
+			}
+		}
+	case *kmsg.TxnOffsetCommitRequest:
+		for _, t := range q.Topics {
+			for _, p := range t.Partitions {
+				note(q.Group, t.Topic, p.Partition, p.Offset)
+			}
+		}
+	}
+}

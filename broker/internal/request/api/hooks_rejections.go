@@ -72,6 +72,9 @@ func (h hooks) onGroupResponse(id string, q kmsg.Request, resp Response) {
 	if h.tracked != nil && code == protocol.None {
 		h.trackAssignment(q, resp)
 	}
+	if h.observed != nil && code == protocol.None {
+		h.observeCommit(q)
+	}
 	if h.observed == nil || !findings.IsRejection(code) {
 		return
 	}

@@ -110,6 +110,17 @@ func (s *Server) TransactionPartition(id string) (topic string, partition int32)
 	return txnTopic, s.TxnPartition(id)
 }
 
+// GroupType returns the type of a group as ListGroups has it, or "" if the group does not exist.
+func (s *Server) GroupType(ctx context.Context, id string) (string, error) {
+	lookUp := func(m *group.Machine, now int64, t coordinator.Token) coordinator.Effects { return m.Type(now, t, id) }
+	resp, err := awaitResponse(ctx, s.askGroup(id, lookUp, func(code protocol.Code) Response { return code }), nil)
+	if code, ok := resp.(protocol.Code); ok {
+		return "", code
+	}
+	kind, _ := resp.(string)
+	return kind, err
+}
+
 // ChangeGroup runs an operation of the group coordinator whose reply is a protocol.Code.
 func (s *Server) ChangeGroup(ctx context.Context, id string, op coordinator.Operation[*group.Machine]) error {
 	resp, err := awaitResponse(ctx, s.askGroup(id, op, func(code protocol.Code) Response { return code }), nil)

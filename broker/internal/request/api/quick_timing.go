@@ -8,6 +8,7 @@ import (
 
 	"weir/broker/internal/coordinator/group"
 	"weir/controller"
+	"weir/internal/report/findings"
 )
 
 // With test.timing=quick, the broker shortens the waits that it controls: the long polls of consumers,
@@ -20,22 +21,30 @@ import (
 //  2. No config changes, so the user's configs are validated as in Kafka, and win.
 //  3. Faults count requests. While one applies to a request type, that type has Kafka's timing, also
 //     in a long poll that began before the fault, or that gets the fault's last hit after its wait.
+//  4. A Fetch ends early only if its client will fetch again. Others, such as kafka-go's Conn, take one empty
+//     response for the end of their wait.
+//  5. The heartbeat interval does not follow the load, because Java's client logs each change.
 //
-// Differs from Kafka: With test.timing=quick, the default of test brokers only, an idle consumer's Fetch and
-// ShareFetch end early, and consumer, share and streams groups have shorter intervals than their configs show.
+// Differs from Kafka: With test.timing=quick, the default of test brokers only, the Fetch and ShareFetch of an idle
+// consumer that polls end early, and consumer, share and streams groups have shorter intervals than their configs show.
+// With test.timing=kafka, no response of a test broker waits for a topic, a coordinator or producer ids.
 
 const (
 	minQuickInterval     = 50 * time.Millisecond // sarama waits for up to three polls in a row
 	maxQuickInterval     = 240 * time.Millisecond
 	quickIntervalPerPoll = 7 * time.Millisecond
-	minQuickHeartbeat    = 100 * time.Millisecond // members without partitions send no polls
+	quickHeartbeat       = 100 * time.Millisecond
 	// longestDefaultWait is the highest default among the clients, kafka-go's. A longer wait is the
 	// application's choice, and may conflict with its timeouts, which a test should show.
 	longestDefaultWait = 10 * time.Second
 )
 
+// savesRetry reports whether a response may wait for a topic, a coordinator or producer ids, where Kafka returns a
+// retriable error. That hides from a test how its client handles the error.
+func (s *Server) savesRetry(who *Session) bool { return !s.KafkaTiming || who.isControl }
+
 // quickInterval returns the longest wait of an idle consumer. It grows with the number of waiting polls,
-// and the heartbeat interval with it, so that 100 consumers need less than a tenth of a CPU.
+// so that many idle consumers need little CPU time.
 func (s *Server) quickInterval() time.Duration {
 	return min(max(time.Duration(s.quickPolls.Load())*quickIntervalPerPoll, minQuickInterval), maxQuickInterval)
 }
@@ -45,10 +54,22 @@ func (s *Server) isQuickPoll(c *Call, minBytes int32, maxWait time.Duration) boo
 	return s.QuickTiming && minBytes <= 1 && maxWait <= longestDefaultWait && !c.awaitsFault()
 }
 
+// planQuickPoll decides whether a planned Fetch may end before its maxWait.
+func (o *fetchOp) planQuickPoll(c *Call, minBytes int32) {
+	if o.isQuick = false; o.follower || !o.s.QuickTiming {
+		return
+	}
+	o.isKnownToPoll = findings.IsKnownToPoll(c.Session.SoftwareName)
+	willFetchAgain := o.isKnownToPoll || o.hooks.readsAsMember(o)
+	if o.isQuick = willFetchAgain && o.s.isQuickPoll(c, minBytes, o.maxWait); o.isQuick {
+		o.interrupt = o.session.allowInterrupt(false)
+	}
+}
+
 // extendQuickPoll returns how much longer a quick poll waits before it asks again. The poll ends unless
 // the result is positive.
-func (s *Server) extendQuickPoll(key kmsg.Key, deadline time.Time) time.Duration {
-	if !s.hasFault(key) {
+func (s *Server) extendQuickPoll(mustWait bool, deadline time.Time) time.Duration {
+	if !mustWait {
 		return 0
 	}
 	return min(s.quickInterval(), deadline.Sub(s.Now()))
@@ -59,7 +80,7 @@ func (o *fetchOp) extendWait(deadline time.Time) bool {
 	if !o.isQuick {
 		return false
 	}
-	d := o.s.extendQuickPoll(kmsg.Fetch, deadline)
+	d := o.s.extendQuickPoll(o.s.hasFault(kmsg.Fetch) || !o.isKnownToPoll && o.hooks.mayBeOtherReader(o), deadline)
 	if d > 0 {
 		o.timer.Reset(d)
 	}
@@ -76,7 +97,7 @@ func (s *Server) shortenHeartbeat(groupID string, resp Response) {
 		if s.hasFault(key) || s.Config.IsSet("group."+name) || s.Image().Config(controller.GroupConfig, groupID)[name] != "" {
 			return
 		}
-		ms := max(s.quickInterval(), minQuickHeartbeat).Milliseconds()
+		ms := quickHeartbeat.Milliseconds()
 		if s.Config.IsSet(minimum) {
 			ms = max(ms, s.Config.Int64(minimum))
 		}

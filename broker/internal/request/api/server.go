@@ -66,6 +66,7 @@ type Server struct {
 
 	FetchMaxBytes int32 // fetch.max.bytes
 	QuickTiming   bool  // test.timing=quick: see quick_timing.go
+	KafkaTiming   bool  // a test broker with test.timing=kafka: see savesRetry
 	// Budget limits the memory of responses. With it, a Sink also gets pieces with a record.Source.
 	// Nil means no limit.
 	Budget *budget.Budget
@@ -342,7 +343,7 @@ const vainPause = 10_000
 // node does not know yet. This takes a few milliseconds, while clients pause for 100 ms or more
 // after an error. Only the connection of the request waits.
 func (s *Server) catchUp(c *Call, enough func(img *controller.Image) bool) bool {
-	if s.CatchUp == nil || steady.Ms(s.Now())-c.Session.waitedInVain.Load() < vainPause {
+	if s.CatchUp == nil || !s.savesRetry(c.Session) || steady.Ms(s.Now())-c.Session.waitedInVain.Load() < vainPause {
 		return false
 	}
 	if s.CatchUp(enough) {

@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/broker/internal/replication/partition"
+	"weir/controller"
 	"weir/internal/report/findings"
 	"weir/internal/sys/steady"
 	"weir/protocol"
@@ -32,6 +33,17 @@ func (o *Observer) OffsetsFetched(c *Conn, group string, topics []kmsg.OffsetFet
 		}
 	}
 	o.wake()
+}
+
+// Committed records a stored offset.
+func (o *Observer) Committed(group string, t *controller.Topic, index int32, offset int64) {
+	_, end, _, ok := o.cfg.Replicas.Bounds(partition.ID{Topic: t.ID, Partition: index})
+	if !ok {
+		end = -1
+	}
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.rules.NoteCommit(o.cfg.Now(), group, findings.Partition{Topic: t.Name, Index: index}, offset, end)
 }
 
 // LookedUp records a partition of a ListOffsets request. latest is the result, or -1 if the client did

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"net/http"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -59,8 +60,14 @@ func (b *Embedded) Start(now *broker.Broker) {
 	b.entry.Start(now)
 	if c := now.Control(); c != nil {
 		c.UseCodec(controlcodec.Open)
-		if b.registry != nil {
-			b.registry.Wrap(c.AroundRegistry)
+		observed := func(service string, next http.Handler) http.Handler {
+			return web.Observed(next, func(r *http.Request, status int, message string) { c.NoteResponse(service, r, status, message) })
+		}
+		if b.registry != nil { // an injected status is no rejection
+			b.registry.Wrap(func(api http.Handler) http.Handler { return c.AroundRegistry(observed("schema registry", api)) })
+		}
+		if b.rest != nil {
+			b.rest.outer.Store(new(observed("REST proxy", http.HandlerFunc(b.rest.serve))))
 		}
 	}
 	b.first.Store(now)

@@ -27,7 +27,8 @@ const restConnections = 10_000
 type restServer struct {
 	http  *web.Server
 	setup *RESTSetup
-	proxy atomic.Pointer[rest.Proxy] // nil until start, and during a pause
+	proxy atomic.Pointer[rest.Proxy]   // nil until start, and during a pause
+	outer atomic.Pointer[http.Handler] // if set, it gets the requests, and calls serve
 
 	opening sync.Mutex // held while the proxy opens, closes or is paused
 }
@@ -138,8 +139,17 @@ func (s *restServer) advertisedURL(setup *RESTSetup) string {
 	return scheme + "://" + net.JoinHostPort(host, fmt.Sprint(port))
 }
 
-// ServeHTTP answers with status 503 until the broker of this process runs.
+// ServeHTTP implements http.Handler.
 func (s *restServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	if outer := s.outer.Load(); outer != nil {
+		(*outer).ServeHTTP(w, r)
+	} else {
+		s.serve(w, r)
+	}
+}
+
+// serve responds with status 503 until the broker of this process runs.
+func (s *restServer) serve(w http.ResponseWriter, r *http.Request) {
 	proxy := s.opened()
 	if proxy == nil {
 		w.Header().Set("Content-Type", "application/json")
