@@ -25,6 +25,11 @@ def test_own():
     with Weir.start() as kafka:
         kafka.produce("orders", "tea")
         raise KeyError
+
+def test_stopped():
+    with Weir.start() as kafka:
+        kafka.produce("orders", "tea")
+    raise KeyError
 """
 
 
@@ -34,7 +39,7 @@ def failing(pytester: pytest.Pytester, monkeypatch: pytest.MonkeyPatch) -> None:
     pytester.makepyfile(FAILING)
 
 
-@pytest.mark.parametrize("test", ["test_fixture", "test_own"])
+@pytest.mark.parametrize("test", ["test_fixture", "test_own", "test_stopped"])
 def test_one_summary(pytester: pytest.Pytester, test: str) -> None:
     text = pytester.runpytest_subprocess("-k", test).stdout.str()
     assert [text.count(part) for part in ("Clients: none", "value tea", "level=INFO")] == [1, 1, 1]

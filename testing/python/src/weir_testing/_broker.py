@@ -457,10 +457,9 @@ class Weir:
         finally:
             if self._process and self.control_url and self.control_url in _findings.urls:
                 _findings.urls.remove(self.control_url)
-                # An exception is failing the test, and the broker is gone when pytest reports it.
-                if sys.exception():
-                    for line in _findings.summary(self.control_url).splitlines():
-                        self._process.log.add(line)
+                # The test may fail later, and the broker is gone by then.
+                for line in _findings.summary(self.control_url).splitlines():
+                    self._process.log.add(line)
             for url in self.control_url, self.reset_url, self.rest_url, self.schema_registry_url:
                 if url:
                     _pool.close(url)

@@ -56,6 +56,7 @@ class _Run:
     def stop_own_broker(self) -> None:
         kafka, self.own_broker = self.own_broker, None
         if kafka:
+            _findings.urls.discard(kafka.control_url or "")  # nobody would read its summary
             kafka.stop()
 
 
