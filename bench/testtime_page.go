@@ -26,6 +26,9 @@ const unexplained = "**Not explained yet.**"
 var timers = []timer{
 	{"wait (confluent-kafka.*|kafka-python|aiokafka|java.*|franz-go) E commit", 5250,
 		"The client commits automatically every 5 s."},
+	{"quick (confluent-kafka.*|kafka-python|aiokafka|java-848) E commit", 5250,
+		"The client commits automatically every 5 s. Quick configs keep that interval, because with a shorter one this client would " +
+			"[commit while a handler still works](test-your-application.md#waits); kafka-python shares aiokafka's configs."},
 	{"wait sarama E commit", 1400, "sarama commits automatically every second."},
 	{"wait (confluent-kafka|kafka-python|aiokafka|kafkajs|java|sarama|kafka-go) C rebalance", 3400,
 		"The first member of a classic group learns of the rebalance at its next heartbeat, every 3 s."},
