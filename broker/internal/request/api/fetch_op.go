@@ -61,7 +61,7 @@ type fetchOp struct {
 	check         fetchCheck
 	maxWait       time.Duration
 	isQuick       bool        // see quick_timing.go
-	isKnownToPoll bool        // its library is
+	isKnownToPoll bool        // see Session.isKnownToPoll
 	mustEnd       atomic.Bool // set by EndWait
 	// idleDeadline replaces the deadline until a partition changes, unless it is zero.
 	idleDeadline time.Time

@@ -58,6 +58,9 @@ func (h hooks) onFetchPlanned(c *Call, o *fetchOp) error {
 	return nil
 }
 
+// isKnownToPoll reports whether the connection has named a library that repeats an empty Fetch.
+func (s *Session) isKnownToPoll() bool { return findings.IsKnownToPoll(s.SoftwareName) }
+
 // readsAsMember reports whether a planned Fetch can be that of a member whose group reads its topics. Only a broker with
 // the control API can tell. An incremental Fetch lacks the idle partitions, so the first of its session counts.
 func (h hooks) readsAsMember(o *fetchOp) bool {

@@ -118,7 +118,7 @@ func (s *Server) noteSubscription(c *Call, group, member string, joins bool) {
 	// At its first join, a classic member has only the uuid that will end its id.
 	r := fault.MemberRequest{Group: group, Member: member[max(len(member)-uuidLength, 0):], Joins: joins}
 	if conn := s.observedConn(c); conn != nil {
-		r.Client, r.IsNamed = conn.Client(), findings.IsKnownToPoll(c.Session.SoftwareName)
+		r.Client, r.IsNamed = conn.Client(), c.Session.isKnownToPoll()
 	}
 	switch q := c.Body.(type) {
 	case *kmsg.JoinGroupRequest:

@@ -8,7 +8,6 @@ import (
 
 	"weir/broker/internal/coordinator/group"
 	"weir/controller"
-	"weir/internal/report/findings"
 )
 
 // With test.timing=quick, the broker shortens the waits that it controls: the long polls of consumers,
@@ -59,7 +58,7 @@ func (o *fetchOp) planQuickPoll(c *Call, minBytes int32) {
 	if o.isQuick = false; o.follower || !o.s.QuickTiming {
 		return
 	}
-	o.isKnownToPoll = findings.IsKnownToPoll(c.Session.SoftwareName)
+	o.isKnownToPoll = c.Session.isKnownToPoll()
 	willFetchAgain := o.isKnownToPoll || o.hooks.readsAsMember(o)
 	if o.isQuick = willFetchAgain && o.s.isQuickPoll(c, minBytes, o.maxWait); o.isQuick {
 		o.interrupt = o.session.allowInterrupt(false)
