@@ -8,6 +8,7 @@ import java.io.InputStreamReader;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.Deque;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -21,6 +22,10 @@ final class BrokerProcess {
   private static final int LINES_KEPT = 10_000;
   private static final int STOP_SECONDS = 10;
   private static final AtomicBoolean HAS_SHOWN_NOTICE = new AtomicBoolean();
+  private static final int PORTS_KEPT = 4_000; // Windows limits a variable to 32,767 characters
+
+  /** The ports of earlier brokers, oldest first. A client that a test has leaked still connects to them. */
+  private static final Set<String> USED_PORTS = new LinkedHashSet<>();
 
   private final Process process;
   private final Thread reader;
@@ -31,6 +36,9 @@ final class BrokerProcess {
     if (!inheritEnv) {
       dropSettings(builder.environment());
     }
+    synchronized (USED_PORTS) {
+      builder.environment().put("WEIR_USED_PORTS", String.join(",", USED_PORTS));
+    }
     try {
       process = builder.start();
     } catch (IOException e) {
@@ -40,6 +48,20 @@ final class BrokerProcess {
     reader = new Thread(this::readLog, "weir log");
     reader.setDaemon(true);
     reader.start();
+  }
+
+  /** Keeps later brokers from choosing the ports of these addresses. */
+  static void rememberPorts(String bootstrapServers) {
+    synchronized (USED_PORTS) {
+      for (String address : bootstrapServers.split(",")) {
+        String port = address.substring(address.lastIndexOf(':') + 1);
+        USED_PORTS.remove(port);
+        USED_PORTS.add(port);
+        if (USED_PORTS.size() > PORTS_KEPT) {
+          USED_PORTS.remove(USED_PORTS.iterator().next());
+        }
+      }
+    }
   }
 
   /** Removes the variables that are meant for the application, or for the developer's own broker. */

@@ -487,7 +487,9 @@ public final class Weir implements AutoCloseable {
       command.addAll(arguments);
       BrokerProcess process = new BrokerProcess(command, inheritEnv);
       String line = process.firstLine(timeout);
-      return new Weir(JsonParser.parseString(line).getAsJsonObject(), process);
+      Weir kafka = new Weir(JsonParser.parseString(line).getAsJsonObject(), process);
+      BrokerProcess.rememberPorts(kafka.bootstrapServers());
+      return kafka;
     }
   }
 }

@@ -17,6 +17,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.Collectors;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.apache.kafka.clients.admin.Admin;
 import org.apache.kafka.clients.admin.Config;
@@ -101,6 +102,27 @@ class BrokerTest {
     Files.writeString(program, "#!/bin/sh\necho hello; cat");
     assertTrue(program.toFile().setExecutable(true));
     assertContains("may be another program", message(missing::start));
+  }
+
+  @Test
+  void brokerIsToldThePortsOfEarlierBrokers(@TempDir Path folder) throws Exception {
+    Path program = folder.resolve("weir");
+    String script = "#!/bin/sh\nprintf %s \"$WEIR_USED_PORTS\" >&2; echo \"$3\"; cat";
+    assertTrue(Files.writeString(program, script).toFile().setExecutable(true));
+    String many = IntStream.rangeClosed(1, 4000).mapToObj(port -> "127.0.0.1:" + port).collect(Collectors.joining(","));
+    String kept = IntStream.rangeClosed(3, 4000).mapToObj(port -> port + ",").collect(Collectors.joining());
+    usedPorts(program, many, false);
+    usedPorts(program, "[::1]:1,[::1]:4001", false);
+    assertEquals(kept + "1,4001", usedPorts(program, "127.0.0.1:4001", false));
+    assertEquals(kept + "1,4001", usedPorts(program, "127.0.0.1:4001", true));
+  }
+
+  /** Runs a program that reports these servers, and returns the last line of its log. */
+  private static String usedPorts(Path program, String servers, boolean inheritEnv) {
+    String addresses = Control.fields("bootstrap_servers", servers).toString();
+    Weir kafka = Weir.builder().program(program).arguments(addresses).inheritEnv(inheritEnv).start();
+    kafka.close();
+    return kafka.log().substring(kafka.log().lastIndexOf('\n') + 1);
   }
 
   @Test
