@@ -1,5 +1,6 @@
 package weir.testing;
 
+import java.lang.reflect.Constructor;
 import java.lang.reflect.Field;
 import java.lang.reflect.Method;
 import java.nio.file.Path;
@@ -8,17 +9,19 @@ import java.util.Optional;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.TestTemplate;
-import org.junit.jupiter.api.extension.AfterAllCallback;
 import org.junit.jupiter.api.extension.AfterEachCallback;
 import org.junit.jupiter.api.extension.AfterTestExecutionCallback;
 import org.junit.jupiter.api.extension.BeforeAllCallback;
 import org.junit.jupiter.api.extension.BeforeEachCallback;
+import org.junit.jupiter.api.extension.DynamicTestInvocationContext;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.extension.ExtensionContext;
 import org.junit.jupiter.api.extension.ExtensionContext.Namespace;
 import org.junit.jupiter.api.extension.ExtensionContext.Store;
+import org.junit.jupiter.api.extension.InvocationInterceptor;
 import org.junit.jupiter.api.extension.ParameterContext;
 import org.junit.jupiter.api.extension.ParameterResolver;
+import org.junit.jupiter.api.extension.ReflectiveInvocationContext;
 import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.parallel.ExecutionMode;
 import org.junit.platform.commons.support.AnnotationSupport;
@@ -38,10 +41,10 @@ import org.opentest4j.TestAbortedException;
  */
 final class WeirExtension
     implements BeforeAllCallback,
-        AfterAllCallback,
         BeforeEachCallback,
         AfterTestExecutionCallback,
         AfterEachCallback,
+        InvocationInterceptor,
         ParameterResolver {
   private static final String SPRING = "org.springframework.test.context.junit.jupiter.SpringExtension";
   private static final String SHARES = "shares";
@@ -62,6 +65,38 @@ final class WeirExtension
     @Override
     public void close() {
       kafka.close();
+    }
+  }
+
+  /**
+   * Prints the log and the summary, once for each context. JUnit closes it after all of the context's
+   * code and before the broker, so it also sees the failures for which no callback runs.
+   */
+  @SuppressWarnings("deprecation") // as for Running
+  private static final class Report implements Store.CloseableResource, AutoCloseable {
+    private final ExtensionContext context;
+    private final Weir kafka;
+    private boolean isPrinted;
+
+    Report(ExtensionContext context, Weir kafka) {
+      this.context = context;
+      this.kafka = kafka;
+    }
+
+    synchronized void print(Throwable cause) {
+      if (isPrinted || cause instanceof TestAbortedException) {
+        return;
+      }
+      isPrinted = true;
+      String url = kafka.controlUrl();
+      String summary = Findings.summary(url);
+      System.err.print("log of the Kafka broker:\n" + Findings.brief(kafka.log() + "\n") + summary);
+      Findings.pauseIfAsked(url == null ? List.of() : List.of(url), cause);
+    }
+
+    @Override
+    public void close() {
+      context.getExecutionException().ifPresent(this::print);
     }
   }
 
@@ -109,14 +144,6 @@ final class WeirExtension
   }
 
   @Override
-  public void afterAll(ExtensionContext context) {
-    Running own = store(context).remove(Running.class, Running.class);
-    if (own != null) {
-      own.close();
-    }
-  }
-
-  @Override
   public void beforeEach(ExtensionContext context) {
     Weir kafka = broker(context);
     if (!shares(context)) {
@@ -144,19 +171,38 @@ final class WeirExtension
   }
 
   private static void reportIfFailed(ExtensionContext context) {
-    context.getExecutionException().filter(e -> !(e instanceof TestAbortedException)).ifPresent(e -> report(context, e));
+    context.getExecutionException().ifPresent(e -> report(context).ifPresent(report -> report.print(e)));
   }
 
-  /** Prints the log and the summary, once for each test. */
-  private static void report(ExtensionContext context, Throwable cause) {
-    Running running = store(scope(context)).get(Running.class, Running.class);
-    if (running != null && store(context).get(Finding.class) == null) {
-      store(context).put(Finding.class, true);
-      Weir kafka = running.kafka;
-      String url = kafka.controlUrl();
-      String summary = Findings.summary(url);
-      System.err.print("log of the Kafka broker:\n" + Findings.brief(kafka.log() + "\n") + summary);
-      Findings.pauseIfAsked(url == null ? List.of() : List.of(url), cause);
+  /** Returns the context's report if its broker runs. From then on, a failure of the context prints it. */
+  private static Optional<Report> report(ExtensionContext context) {
+    return Optional.ofNullable(store(scope(context)).get(Running.class, Running.class))
+        .map(r -> store(context).getOrComputeIfAbsent(Report.class, key -> new Report(context, r.kafka), Report.class));
+  }
+
+  /** No context holds the exception of a dynamic test. */
+  @Override
+  public void interceptDynamicTest(Invocation<Void> test, DynamicTestInvocationContext call, ExtensionContext context)
+      throws Throwable {
+    proceed(test, report(context).orElse(null));
+  }
+
+  /** Before 5.12, a constructor gets the context of its class, which does not hold its exception. */
+  @Override
+  public <T> T interceptTestClassConstructor(
+      Invocation<T> constructor, ReflectiveInvocationContext<Constructor<T>> call, ExtensionContext context)
+      throws Throwable {
+    return proceed(constructor, store(context).get(Report.class, Report.class));
+  }
+
+  private static <T> T proceed(Invocation<T> invocation, Report report) throws Throwable {
+    try {
+      return invocation.proceed();
+    } catch (Throwable e) {
+      if (report != null) {
+        report.print(e);
+      }
+      throw e;
     }
   }
 
@@ -174,7 +220,6 @@ final class WeirExtension
       Fault.removeAll(added);
     } catch (AssertionError | WeirException e) {
       if (context.getExecutionException().isEmpty()) {
-        report(context, e);
         throw e;
       }
       // A test that has failed or was aborted keeps its own result.
@@ -195,7 +240,8 @@ final class WeirExtension
   /** Starts the broker at its first use: a constructor runs before beforeAll or beforeEach. */
   private static Weir broker(ExtensionContext context) {
     WeirTest options = options(owner(context));
-    return store(scope(context)).getOrComputeIfAbsent(Running.class, key -> new Running(options), Running.class).kafka;
+    store(scope(context)).getOrComputeIfAbsent(Running.class, key -> new Running(options), Running.class);
+    return report(context).orElseThrow().kafka;
   }
 
   /** Returns the context that stores the broker. Outside a test, it marks the class as sharing. */

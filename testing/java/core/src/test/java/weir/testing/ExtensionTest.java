@@ -4,6 +4,7 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertNotEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 import static org.junit.jupiter.api.Assertions.fail;
+import static org.junit.jupiter.api.DynamicTest.dynamicTest;
 import static org.junit.platform.engine.discovery.DiscoverySelectors.selectClass;
 
 import java.io.ByteArrayOutputStream;
@@ -14,10 +15,15 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import org.junit.jupiter.api.Assumptions;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.DynamicTest;
 import org.junit.jupiter.api.Nested;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.TestFactory;
 import org.junit.jupiter.api.TestInstance;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 import org.junit.platform.testkit.engine.EngineTestKit;
 
 class ExtensionTest {
@@ -70,8 +76,8 @@ class ExtensionTest {
   @WeirTest
   static class Failing {
     @Test
-    void fails() {
-      fail("on purpose");
+    void fails(Weir kafka) {
+      writeAndFail(kafka);
     }
   }
 
@@ -183,16 +189,80 @@ class ExtensionTest {
     run(Prepared.class, 2, 0);
   }
 
-  @Test
-  void failedTestShowsTheLog() {
+  @WeirTest
+  static class FailingDynamically {
+    @TestFactory
+    List<DynamicTest> tests(Weir kafka) {
+      return List.of(dynamicTest("aborts", Assumptions::abort), dynamicTest("fails", () -> writeAndFail(kafka)));
+    }
+  }
+
+  @WeirTest
+  static class FailingConstructor {
+    FailingConstructor(Weir kafka) {
+      writeAndFail(kafka);
+    }
+
+    @Test
+    void neverRuns() {}
+  }
+
+  @WeirTest
+  static class FailingBeforeAll {
+    @BeforeAll
+    static void prepare(Weir kafka) {
+      writeAndFail(kafka);
+    }
+
+    @Test
+    void neverRuns() {}
+  }
+
+  @WeirTest
+  static class FailingClose {
+    @AutoClose AutoCloseable application;
+
+    @Test
+    void passes(Weir kafka) {
+      application = () -> writeAndFail(kafka);
+    }
+  }
+
+  @WeirTest(reuse = true)
+  static class FailingCloseWithReuse extends FailingClose {}
+
+  @WeirTest(reuse = true)
+  @TestInstance(TestInstance.Lifecycle.PER_CLASS)
+  static class FailingCloseOfTheClass extends FailingClose {}
+
+  private static void writeAndFail(Weir kafka) {
+    kafka.produce("orders", "tea");
+    fail("on purpose");
+  }
+
+  @ParameterizedTest
+  @ValueSource(
+      classes = {
+        Failing.class,
+        FailingDynamically.class,
+        FailingConstructor.class,
+        FailingBeforeAll.class,
+        FailingClose.class,
+        FailingCloseWithReuse.class,
+        FailingCloseOfTheClass.class
+      })
+  void failureShowsTheLogAndTheSummaryOnce(Class<?> type) {
     PrintStream err = System.err;
     ByteArrayOutputStream printed = new ByteArrayOutputStream();
     System.setErr(new PrintStream(printed));
     try {
-      run(Failing.class, 0, 1);
+      var results = EngineTestKit.engine("junit-jupiter").selectors(selectClass(type)).execute();
+      results.allEvents().assertStatistics(all -> all.failed(1));
     } finally {
       System.setErr(err);
     }
-    assertTrue(printed.toString().contains("ready: broker"), printed.toString());
+    String text = printed.toString();
+    assertEquals(1, text.lines().filter(line -> line.contains("ready: broker")).count(), text);
+    BrokerTest.assertContains("value tea", text);
   }
 }
