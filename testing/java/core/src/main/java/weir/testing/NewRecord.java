@@ -114,6 +114,9 @@ public final class NewRecord {
       throw Weir.needsControl("a record with more than a plain key and value");
     }
     JsonObject record = Control.fields("key", key, "value", value);
+    if (key == null) {
+      record.addProperty("partition", 0); // as with the control API, so that such records keep their order
+    }
     if (value == null) {
       record.add("value", JsonNull.INSTANCE);
     }

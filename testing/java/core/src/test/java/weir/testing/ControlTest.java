@@ -237,6 +237,13 @@ class ControlTest {
     List<NewRecord> more = List.of(NewRecord.to("orders").key("17"), NewRecord.to("orders").value(""));
     assertEquals("[0@1, 0@2]", old.produceMany(more).toString());
     assertEquals("[orders-0@1: 17=null, orders-0@2: null=]", kafka.records("orders").subList(1, 3).toString());
+    old.createTopic("spread", 8);
+    old.createTopic("keyed", 8);
+    for (int i = 0; i < 8; i++) {
+      assertEquals("0@" + i, old.produce(NewRecord.to("spread").value("tea")).toString());
+      NewRecord keyed = NewRecord.to("keyed").key("k".repeat(i));
+      assertEquals(kafka.produce(keyed).partition(), old.produce(keyed).partition());
+    }
     assertContains("Invalid topics", message(() -> old.produce("orders?", "tea")));
     assertContains("no control_url", message(() -> old.produce(NewRecord.to("orders").header("a", "b"))));
     assertContains("topic missing", message(() -> old.records("missing")));
