@@ -40,6 +40,10 @@ public class Shipping {
   @KafkaListener(topics = {"orders", "payments"}, groupId = "shipping")
   void receive(ConsumerRecord<String, String> record) {
     JsonNode event = json.readValue(Objects.requireNonNullElse(record.value(), ""), JsonNode.class);
+    boolean isOrder = record.topic().equals("orders");
+    if (!(isOrder ? event.path("item").isString() : event.path("amount").isNumber())) {
+      throw new IllegalArgumentException("an order needs an item, and a payment needs an amount");
+    }
     Map<String, JsonNode> parts = pending.computeIfAbsent(record.key(), id -> new HashMap<>());
     parts.put(record.topic(), event);
     if (parts.size() == 2) {
@@ -55,7 +59,7 @@ public class Shipping {
     var recoverer = new DeadLetterPublishingRecoverer(template, (record, error) -> anyPartition);
     // By default, Spring gives up after ten attempts, and commits an order that has not shipped.
     var handler = new DefaultErrorHandler(recoverer, new FixedBackOff(100, FixedBackOff.UNLIMITED_ATTEMPTS));
-    handler.addNotRetryableExceptions(JacksonException.class);
+    handler.addNotRetryableExceptions(JacksonException.class, IllegalArgumentException.class);
     return handler;
   }
 }

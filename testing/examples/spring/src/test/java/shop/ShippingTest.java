@@ -4,6 +4,7 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.util.List;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -45,13 +46,16 @@ class ShippingTest {
   }
 
   @Test
-  void badRecordIsDeadLettered() {
-    kafka.produce("orders", "18", "not JSON");
+  void badRecordsAreDeadLettered() {
+    var bad = List.of("not JSON", "null", "{}", "7", "[]", "{\"item\": null, \"amount\": \"five\"}");
+    for (String topic : List.of("orders", "payments")) {
+      bad.forEach(value -> kafka.produce(topic, "18", value));
+      kafka.group("shipping").topics(topic).waitCaughtUp();
+    }
 
-    KafkaRecord dead = kafka.records(Query.of("shipping.DLT").count(1)).get(0);
-    assertEquals("18", dead.key());
-    assertEquals("not JSON", dead.value());
-    kafka.group("shipping").waitCaughtUp();
+    var dead = kafka.records("shipping.DLT");
+    assertEquals(Stream.concat(bad.stream(), bad.stream()).toList(), dead.stream().map(KafkaRecord::value).toList());
+    assertEquals("18", dead.getFirst().key());
     assertEquals(List.of(), kafka.records("shipments"));
   }
 
