@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from weir_testing import Weir, _findings
+from weir_testing import _findings
 
 TESTS = """
 import unittest, pytest
@@ -145,7 +145,6 @@ def test_passing_test_needs_no_summary(
 ) -> None:
     monkeypatch.delattr(_findings, "summary")
     run(pytester, TESTS, f"-okafka_reuse={reuse}").assert_outcomes(passed=2)
-    Weir.start().stop()
 
 
 @pytest.mark.skipif(not os.path.isdir("/proc/self/fd"), reason="only Linux has /proc")

@@ -140,6 +140,8 @@ def kafka_server(pytestconfig: pytest.Config) -> Iterator[Weir]:
     kafka, run.own_broker = run.own_broker or _open(pytestconfig), None
     with kafka:
         yield kafka
+        if kafka._process:
+            _findings.urls.discard(kafka.control_url or "")  # nobody would read its summary
 
 
 @pytest.fixture
