@@ -1,6 +1,7 @@
 import dataclasses
 import json
 import math
+import os
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing, contextmanager
@@ -151,6 +152,21 @@ def test_produce_many(kafka_broker: Weir, url: str) -> None:
     assert len(kafka_broker.records("orders")) == 1002
     with pytest.raises(WeirError, match=r"(?i)partition"):
         kafka.produce_many("orders", [{"value": "tea"}, {"value": "tea", "partition": 7}])
+
+
+@pytest.mark.parametrize("url", ["control_url", "rest_url"])
+def test_records_without_a_key_go_to_partition_0(kafka_broker: Weir, url: str) -> None:
+    kafka = Weir.connect(kafka_broker.bootstrap_servers, **{url: kafka_broker.addresses[url]})
+    kafka.create_topic("orders", 7)
+    assert [kafka.produce("orders", n) for n in range(10)] == [(0, n) for n in range(10)]
+    assert kafka.produce("orders", "tea", partition=3).partition == 3
+    assert kafka.produce("orders", "tea", key="").partition != 0
+
+
+def test_oversized_request_names_the_limit(kafka_broker: Weir) -> None:
+    with pytest.raises(WeirError, match="the limit is 64 MiB"):
+        kafka_broker.produce_many("orders", [{"value": b"x" * 900_000}] * 100)
+    assert kafka_broker.produce("orders", "tea") == (0, 0)
 
 
 def test_crc32_places_keys_as_librdkafka_does(kafka_broker: Weir) -> None:
@@ -321,6 +337,20 @@ def test_timing_variable_reaches_the_broker(monkeypatch: pytest.MonkeyPatch) -> 
         [configs] = admin.describe_configs([ConfigResource("broker", "1")]).values()
         assert configs.result(TIMEOUT)["group.initial.rebalance.delay.ms"].value == "3000"
     assert "WEIR_TEST_TIMING" not in kafka.log
+
+
+@pytest.mark.skipif(os.name == "nt", reason="the program is a shell script")
+@pytest.mark.parametrize("inherit_env", [False, True])
+def test_broker_gets_the_last_ports(tmp_path: Path, inherit_env: bool) -> None:
+    ports = [str(port) for port in range(1, 4002)]
+    servers = ",".join(f"[::1]:{port}" for port in ports)
+    program = tmp_path / "weir"
+    line = f'{{"bootstrap_servers": "{servers}", "used": "%s"}}'
+    program.write_text(f"#!/bin/sh\nprintf '{line}\\n' \"$WEIR_USED_PORTS\"\n")
+    program.chmod(0o755)
+    Weir.start(program=program).stop()
+    with Weir.start(program=program, inherit_env=inherit_env) as kafka:
+        assert kafka.addresses["used"].split(",") == ports[1:]
 
 
 def test_skip_and_count(kafka_broker: Weir) -> None:

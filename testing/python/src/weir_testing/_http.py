@@ -66,7 +66,12 @@ def send(
     connection = _pool.take(url, timeout)
     try:
         try:
-            connection.request(method, url.partition(urlsplit(url).netloc)[2], text, headers)
+            try:
+                connection.request(method, url.partition(urlsplit(url).netloc)[2], text, headers)
+            except ConnectionError:
+                # The broker stops reading a request that is too large, and its response says so.
+                if connection.sock is None:
+                    raise
             interruptible(connection.sock)
             response = connection.getresponse()
             answer = response.read()

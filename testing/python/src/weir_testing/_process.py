@@ -20,6 +20,10 @@ _STOP_SECONDS = 10
 #: The variables that configure the tests, and so are never dropped.
 _OWN_VARIABLES = {"WEIR_ADDRESSES", "WEIR_BINARY", "WEIR_KEEP_FAILED", "WEIR_TEST_TIMING"}
 
+#: A new broker avoids these ports, to which a client that a test has leaked still connects. Threads
+#: only extend it by a list and copy it, which is atomic. A lock could stay held in a fork.
+_used_ports: deque[str] = deque(maxlen=4000)
+
 #: All processes that this one has started.
 processes: weakref.WeakSet[Process] = weakref.WeakSet()
 
@@ -29,12 +33,13 @@ class Process:
 
     def __init__(self, command: list[str], timeout: float, inherit_env: bool = False) -> None:
         self.log = Log()
+        environment = os.environ if inherit_env else _environment(self.log)
         try:
             # Without buffers, a fork can close its copy of standard input at any time.
             self._popen = subprocess.Popen(
                 command,
                 bufsize=0,
-                env=None if inherit_env else _environment(self.log),
+                env={**environment, "WEIR_USED_PORTS": ",".join(_used_ports.copy())},
                 stdin=subprocess.PIPE,
                 stdout=subprocess.PIPE,
                 stderr=subprocess.PIPE,
@@ -48,6 +53,7 @@ class Process:
         )
         self._reader.start()
         self.addresses = self._read_addresses(timeout)
+        _used_ports.extend(re.findall(r":(\d+)(?:,|$)", self.addresses["bootstrap_servers"]))
         self._warn()
 
     def _warn(self) -> None:

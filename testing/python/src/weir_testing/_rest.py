@@ -118,4 +118,6 @@ def _encode_record(record: NewRecord) -> dict[str, Any]:
             body[field] = {"type": "BINARY", "data": encode(data)}
     if (partition := record.get("partition")) is not None:
         body["partition_id"] = partition
+    elif "key" not in body:
+        body["partition_id"] = 0  # as in the control API; the proxy would spread such records
     return body
