@@ -7,7 +7,7 @@ import { Group, type GroupDescription, type WaitOptions } from "./group";
 import { reportIfFailed } from "./hooks";
 import { send, TimedOut } from "./http";
 import { checkConfig, checkOptions } from "./options";
-import { Process } from "./process";
+import { Process, rememberPorts } from "./process";
 import { findProgram } from "./program";
 import { dataField, encode, fromControl, fromRest, headerList } from "./records";
 import type { Data, Encoded, FullRecord, NewRecord, Query, Record, RecordOptions, WriteOptions, Written } from "./records";
@@ -135,7 +135,9 @@ export class Weir {
     args.push(...(options.args ?? []));
     const program = findProgram(options.program);
     const [process, line] = await Process.start(program, args, options.timeout ?? 60_000, options.inheritEnv);
-    return new Weir(JSON.parse(line) as Addresses, process);
+    const addresses = JSON.parse(line) as Addresses;
+    rememberPorts(addresses.bootstrap_servers);
+    return new Weir(addresses, process);
   }
 
   /** Uses a broker that already runs: by default the one in the variable WEIR_ADDRESSES. */

@@ -17,6 +17,19 @@ const routine = /^\S+ level=(INFO|DEBUG) (?!msg="ready: |.* finding=)/;
 /** All brokers that this process has started. */
 export const started = new Set<Process>();
 
+/**
+ * A new broker avoids these ports, to which a client that a test has leaked still connects. Jest gives each test file
+ * its own modules and globals, so the list is stored on a function of Node's, which they share.
+ */
+const usedPorts = ((spawn as unknown as Record<symbol, string[] | undefined>)[Symbol.for("weir-testing.ports")] ??= []);
+const portsKept = 4_000;
+
+/** Keeps later brokers off these ports. */
+export function rememberPorts(bootstrapServers: string): void {
+  usedPorts.push(...(bootstrapServers.match(/(?<=:)\d+(?=,|$)/g) ?? []));
+  usedPorts.splice(0, usedPorts.length - portsKept);
+}
+
 // Test runners set the exit status when a test has failed. Jest does that in a listener of its own,
 // so ours moves to the end.
 process.once("exit", printLogs);
@@ -62,7 +75,7 @@ export class Process {
   /** Starts a program, and returns the process with its first line on standard output. */
   static async start(program: string, args: string[], timeout: number, inheritEnv = false): Promise<[Process, string]> {
     const log: string[] = [];
-    const env = inheritEnv ? process.env : environment(log);
+    const env = { ...(inheritEnv ? process.env : environment(log)), WEIR_USED_PORTS: usedPorts.join() };
     let child: ChildProcessWithoutNullStreams;
     try {
       child = spawn(program, args, { env, windowsHide: true });

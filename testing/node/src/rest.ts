@@ -25,7 +25,8 @@ export class RestProxy {
       key: field(record.key),
       value: field(record.value),
       headers: headerList(record).map(([name, data]) => ({ name, value: encode(data) })),
-      partition_id: record.partition,
+      // As in the control API. The proxy would spread the records without a key.
+      partition_id: record.partition ?? (field(record.key) ? undefined : 0),
     }));
     const results = (await send("POST", url, body, { lines: true })) as Produced[];
     return results.map(({ error_code: code, message, partition_id: partition, offset }) => {

@@ -231,6 +231,16 @@ for (const [name, addresses] of [["control API", {}], ["REST proxy", { control_u
     await assert.rejects(kafka.produceMany(topic, [{ value: null }, "tea"]), /record 1: it has no value/);
     await assert.rejects(kafka.produceMany(topic, [{ value: "tea" }, { value: randomBytes(60_000) }]), /large/i);
   });
+
+  test(`records without a key go to partition 0 through the ${name}`, async () => {
+    const kafka = Weir.connect({ ...weir.addresses, ...addresses });
+    const topic = await kafka.createTopic(undefined, { partitions: 7 });
+    for (let offset = 0; offset < 10; offset++) {
+      assert.deepEqual(await kafka.produce(topic, "tea", { key: null }), { partition: 0, offset });
+    }
+    assert.equal((await kafka.produce(topic, "tea", { partition: 3 })).partition, 3);
+    assert.notEqual((await kafka.produce(topic, "tea", { key: "" })).partition, 0);
+  });
 }
 
 test("the variables of the application are dropped", async (t) => {

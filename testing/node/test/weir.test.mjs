@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { spawn, spawnSync } from "node:child_process";
 import { chmodSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { createRequire } from "node:module";
 import { connect } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -87,6 +88,22 @@ test("a pause during the start, as in a debugger, does not end the broker", asyn
   }
   spawnSync("sh", ["-c", `until [ -e '${ready}' ]; do sleep 0.01; done; sleep 0.01`], { timeout: 60_000 });
   await (await starting).stop();
+});
+
+test("a broker gets the last ports, also from another copy of the package", async () => {
+  const ports = Array.from({ length: 4001 }, (_, n) => n + 1);
+  const line = JSON.stringify({ bootstrap_servers: ports.map((port) => `[::1]:${port}`).join(), used: "%s" });
+  const program = join(folder, "ports");
+  writeFileSync(program, `#!/bin/sh\nprintf '${line}\\n' "$WEIR_USED_PORTS"\nread -r _\n`, { mode: 0o755 });
+  await (await Weir.start({ program })).stop();
+  // Jest loads the package again for each test file.
+  const require = createRequire(import.meta.url);
+  Object.keys(require.cache).forEach((name) => delete require.cache[name]);
+  for (const inheritEnv of [false, true]) {
+    const next = await require("weir-testing").Weir.start({ program, inheritEnv });
+    await next.stop();
+    assert.equal(next.addresses.used, ports.slice(1).join());
+  }
 });
 
 test("a running broker", async () => {
