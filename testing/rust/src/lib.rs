@@ -370,6 +370,8 @@ impl Builder {
             Process::start(&program, &self.arguments, self.inherit_env, self.timeout)?;
         let addresses = serde_json::from_str(&line)
             .map_err(|e| Error(format!("the broker printed no addresses: {e}")))?;
-        Ok(Weir::new(addresses, Some(process)))
+        let weir = Weir::new(addresses, Some(process));
+        process::remember_ports(weir.bootstrap_servers());
+        Ok(weir)
     }
 }

@@ -2,8 +2,8 @@ use std::ffi::{OsStr, OsString};
 use std::io::{BufRead, BufReader, ErrorKind, Write};
 use std::path::Path;
 use std::process::{Child, ChildStderr, Command, Stdio};
-use std::sync::Arc;
 use std::sync::mpsc::{RecvTimeoutError, channel};
+use std::sync::{Arc, Mutex, PoisonError};
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
@@ -11,6 +11,19 @@ use crate::log::Log;
 use crate::{Error, Result};
 
 const STOP_TIMEOUT: Duration = Duration::from_secs(10);
+const PORTS_KEPT: usize = 4000;
+
+/// A new broker avoids these ports, to which a client that a test has leaked still connects.
+static USED_PORTS: Mutex<Vec<String>> = Mutex::new(Vec::new());
+
+/// Keeps later brokers off these ports.
+pub fn remember_ports(bootstrap_servers: &str) {
+    let addresses = bootstrap_servers.split(',').filter_map(|address| address.rsplit_once(':'));
+    let mut ports = USED_PORTS.lock().unwrap_or_else(PoisonError::into_inner);
+    ports.extend(addresses.map(|(_, port)| port.to_owned()));
+    let excess = ports.len().saturating_sub(PORTS_KEPT);
+    ports.drain(..excess);
+}
 
 /// A process that ends when its standard input is closed, also if the test is killed.
 #[derive(Debug)]
@@ -33,8 +46,10 @@ impl Process {
         if !inherit_env {
             drop_settings(&mut command, &log);
         }
+        let used_ports = USED_PORTS.lock().unwrap_or_else(PoisonError::into_inner).join(",");
         let mut child = command
             .args(arguments)
+            .env("WEIR_USED_PORTS", used_ports)
             .stdin(Stdio::piped())
             .stdout(Stdio::piped())
             .stderr(Stdio::piped())

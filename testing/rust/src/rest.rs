@@ -58,7 +58,11 @@ pub fn create_topic(url: &str, name: &str, partitions: u32) -> Result<()> {
 
 /// Writes records that have the control API's fields.
 pub fn produce(url: &str, topic: &str, records: &[Value]) -> Result<Vec<Written>> {
-    let convert = |r: &Value| json!({"key": r["key_base64"], "value": r["value_base64"], "partition": r["partition"]});
+    let convert = |r: &Value| {
+        // As in the control API. The proxy would spread the records without a key.
+        let partition = r["partition"].as_i64().or(r["key_base64"].is_null().then_some(0));
+        json!({"key": r["key_base64"], "value": r["value_base64"], "partition": partition})
+    };
     // Version 3 responds while it reads, which would block a large request.
     let body = json!({"records": records.iter().map(convert).collect::<Value>()});
     let written = |result: &Value| match result["error"].as_str() {

@@ -267,6 +267,11 @@ fn with_rest_proxy() {
     check_produce_many(&kafka, "many-proxied");
     kafka.produce("auto-created", None, None).unwrap();
     assert_rejected(kafka.produce_with(&NewRecord::to("proxied").timestamp(5)), "no control_url");
+    kafka.create_topic("spread", 7).unwrap();
+    let partition = |record| kafka.produce_many(&[record]).unwrap()[0].partition;
+    assert_eq!([(); 10].map(|()| partition(NewRecord::to("spread"))), [0; 10]);
+    assert_eq!(partition(NewRecord::to("spread").partition(3)), 3);
+    assert_ne!(partition(NewRecord::to("spread").key("")), 0);
     assert_rejected(kafka.records("missing"), "topic missing");
     assert_rejected(kafka.records_with(&Query::of("proxied")), "no control_url");
     assert_rejected(kafka.group("billing").describe(), "no control_url");
