@@ -18,10 +18,34 @@ const (
 	startTimeout = time.Minute
 	stopTimeout  = 20 * time.Second
 	maxLogBytes  = 1 << 20
+	maxUsedPorts = 4000
 )
 
 // ownVariables are meant for tests, so the broker always gets them.
 var ownVariables = []string{"WEIR_ADDRESSES", "WEIR_BINARY", "WEIR_KEEP_FAILED", "WEIR_TEST_TIMING"}
+
+// usedPorts are the ports that a new broker avoids, because a client that a test has leaked still connects to them.
+var usedPorts portList
+
+type portList struct {
+	mu    sync.Mutex
+	ports []string
+}
+
+func (l *portList) add(addrs []string) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, addr := range addrs {
+		l.ports = append(l.ports, addr[strings.LastIndex(addr, ":")+1:])
+	}
+	l.ports = l.ports[max(0, len(l.ports)-maxUsedPorts):]
+}
+
+func (l *portList) String() string {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return strings.Join(l.ports, ",")
+}
 
 // Options configure a broker. The zero value starts one node with the default configs.
 type Options struct {
@@ -65,6 +89,7 @@ func (o Options) command(log io.Writer) *exec.Cmd {
 			_, _ = fmt.Fprintf(log, "weirtest: the broker does not get the variable %s; to pass it, set InheritEnv\n", name)
 		}
 	}
+	cmd.Env = append(cmd.Env, "WEIR_USED_PORTS="+usedPorts.String())
 	return cmd
 }
 
@@ -103,6 +128,7 @@ func Launch(o Options) (*Broker, error) {
 	case json.Unmarshal(line, b) != nil || b.BootstrapServers == "":
 		reason = fmt.Sprintf("may be another program, because it printed %q instead of addresses", line)
 	default:
+		usedPorts.add(b.Addrs())
 		return b, nil
 	}
 	_ = b.stop() // ProcessState has the result

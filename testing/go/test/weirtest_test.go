@@ -205,6 +205,25 @@ func TestTimingReachesTheBroker(t *testing.T) {
 	}
 }
 
+func TestBrokerGetsTheLastPorts(t *testing.T) {
+	var ports []string
+	for port := range 4001 {
+		ports = append(ports, fmt.Sprint(port+1))
+	}
+	program := filepath.Join(t.TempDir(), "weir")
+	script := fmt.Sprintf("#!/bin/sh\necho \"<$WEIR_USED_PORTS>\" >&2\necho '{\"bootstrap_servers\": \"[::1]:%s\"}'\n",
+		strings.Join(ports, ",[::1]:"))
+	must(t, os.WriteFile(program, []byte(script), 0o700))
+	for i, inherit := range []bool{false, false, true} {
+		b, err := weirtest.Launch(weirtest.Options{Binary: program, InheritEnv: inherit})
+		must(t, err)
+		must(t, b.Close())
+		if i > 0 && !strings.Contains(b.Log(), "<"+strings.Join(ports[1:], ",")+">") {
+			t.Errorf("with InheritEnv %v, the broker got %.100s, want the ports 2 to 4001", inherit, b.Log())
+		}
+	}
+}
+
 func TestProduceMany(t *testing.T) {
 	kafka := use(t)
 	kafka.CreateTopic(weirtest.Topic{Name: "drinks", Partitions: 2})
