@@ -3,6 +3,7 @@ package shipping
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"log"
 
@@ -43,8 +44,8 @@ func Run(ctx context.Context, brokers []string, pending map[string]Shipment) err
 // handle processes an order or a payment. If a write fails, pending is as before, ready for the redelivery.
 func handle(ctx context.Context, client *kgo.Client, pending map[string]Shipment, record *kgo.Record) error {
 	id := string(record.Key)
-	s := pending[id]
-	if err := json.Unmarshal(record.Value, &s); err != nil {
+	s, err := merge(pending[id], record)
+	if err != nil {
 		headers := []kgo.RecordHeader{{Key: "error", Value: []byte(err.Error())}}
 		dead := &kgo.Record{Topic: "shipping.DLT", Key: record.Key, Value: record.Value, Headers: headers}
 		return client.ProduceSync(ctx, dead).FirstErr()
@@ -59,4 +60,20 @@ func handle(ctx context.Context, client *kgo.Client, pending map[string]Shipment
 	}
 	delete(pending, id)
 	return nil
+}
+
+// merge adds an order's item or a payment's amount to a copy of a shipment.
+func merge(s Shipment, record *kgo.Record) (Shipment, error) {
+	var event Shipment // decoding into s would write through the pointers that it shares with the original
+	err := json.Unmarshal(record.Value, &event)
+	switch {
+	case err != nil:
+	case record.Topic == "orders" && event.Item != nil:
+		s.Item = event.Item
+	case record.Topic == "payments" && event.Amount != nil:
+		s.Amount = event.Amount
+	default:
+		err = errors.New("an order needs an item, and a payment an amount")
+	}
+	return s, err
 }

@@ -62,6 +62,27 @@ func TestBadRecordIsDeadLettered(t *testing.T) {
 	}
 }
 
+func TestIncompleteRecordChangesNothing(t *testing.T) {
+	kafka := newBroker(t)
+	start(t, kafka, map[string]Shipment{"18": {Item: new("tea")}})
+	kafka.Produce("orders", record("18", `{"amount":1}`))
+	kafka.Produce("payments", record("18", "null"), record("18", "{}"), record("18", `{"item":"milk","amount":"five"}`))
+	kafka.Read(weirtest.Query{Topic: "shipping.DLT", Count: 4})
+
+	kafka.Produce("payments", record("18", `{"amount":5}`))
+	wantRecord(t, kafka, "shipments", "18", `{"item":"tea","amount":5}`)
+}
+
+func TestOrderCannotPayForItself(t *testing.T) {
+	kafka := newBroker(t)
+	start(t, kafka, map[string]Shipment{})
+	kafka.Produce("orders", record("19", `{"item":"tea","amount":1}`), record("20", "not JSON"))
+	wantRecord(t, kafka, "shipping.DLT", "20", "not JSON") // so the service has processed order 19
+
+	kafka.Produce("payments", record("19", `{"item":"milk","amount":5}`))
+	wantRecord(t, kafka, "shipments", "19", `{"item":"tea","amount":5}`)
+}
+
 func TestRecordIsNotCommittedWithoutItsOutput(t *testing.T) {
 	for _, c := range []struct{ topic, payment, output string }{
 		{"shipments", `{"amount":5}`, `{"item":"tea","amount":5}`},

@@ -14,7 +14,7 @@ export async function start(brokers, pending) {
   async function eachMessage({ topic, message: { key, value } }) {
     let event;
     try {
-      event = JSON.parse(value ?? "");
+      event = parse(topic, value);
     } catch (error) {
       await producer.send({ topic: "shipping.DLT", messages: [{ key, value, headers: { error: error.message } }] });
       return;
@@ -37,4 +37,13 @@ export async function start(brokers, pending) {
     await consumer.disconnect();
     await producer.disconnect();
   };
+}
+
+/** Returns an order or a payment, or throws. */
+function parse(topic, value) {
+  const event = JSON.parse(value ?? "");
+  if (topic === "orders" ? typeof event?.item !== "string" : typeof event?.amount !== "number") {
+    throw new Error("an order needs an item, and a payment an amount");
+  }
+  return event;
 }

@@ -36,6 +36,18 @@ test("a bad record is dead-lettered", async () => {
   expect(await kafka.records("shipments")).toEqual([]);
 });
 
+test("an incomplete record changes nothing", async () => {
+  pending.set("18", { orders: { item: "tea" } });
+  await kafka.produce("orders", { amount: 5 }, { key: "18" });
+  for (const payment of ["null", {}, { item: "milk", amount: "five" }]) {
+    await kafka.produce("payments", payment, { key: "18" });
+  }
+
+  expect(await kafka.records("shipping.DLT", { count: 4 })).toHaveLength(4);
+  expect([...pending]).toEqual([["18", { orders: { item: "tea" } }]]);
+  expect(await kafka.records("shipments")).toEqual([]);
+});
+
 test.each([
   ["shipments", '{"amount":5}', '{"item":"tea","amount":5}'],
   ["shipping.DLT", "not JSON", "not JSON"],

@@ -37,7 +37,7 @@ def run(bootstrap_servers: str, database: Database, stop: threading.Event) -> No
                 continue
             key, value = message.key(), message.value()
             try:
-                event = json.loads(value or b"")
+                event = parse(message.topic(), value)
             except ValueError as reason:
                 headers = {"error": str(reason)}
                 write(producer, "shipping.DLT", key=key, value=value, headers=headers)
@@ -50,6 +50,15 @@ def run(bootstrap_servers: str, database: Database, stop: threading.Event) -> No
     finally:
         consumer.close()
         producer.close()
+
+
+def parse(topic: str | None, value: bytes | None) -> Any:
+    """Return an order or a payment, or raise ValueError."""
+    event = json.loads(value or b"")
+    match topic, event:
+        case ("orders", {"item": str()}) | ("payments", {"amount": int() | float()}):
+            return event
+    raise ValueError("an order needs an item, and a payment an amount")
 
 
 def write(producer: Producer, topic: str, **record: Any) -> None:

@@ -54,6 +54,18 @@ def test_bad_record_is_dead_lettered(kafka: Weir) -> None:
     assert kafka.records("shipments") == []
 
 
+def test_incomplete_record_changes_nothing(kafka_broker: Weir) -> None:
+    database: shipping.Database = {b"18": {"orders": {"item": "tea"}}}
+    kafka_broker.produce("orders", {"amount": 5}, key="18")
+    for payment in "null", {}, {"item": "milk", "amount": "five"}:
+        kafka_broker.produce("payments", payment, key="18")
+
+    with running(kafka_broker, database):
+        assert len(kafka_broker.records("shipping.DLT", count=4)) == 4
+    assert database == {b"18": {"orders": {"item": "tea"}}}
+    assert kafka_broker.records("shipments") == []
+
+
 @pytest.mark.parametrize(
     ("payment", "output"), [({"amount": 5}, "shipments"), ("not JSON", "shipping.DLT")]
 )
