@@ -5,6 +5,7 @@ package main
 import (
 	"bufio"
 	"encoding/json"
+	"errors"
 	"io"
 	"net/http"
 	"regexp"
@@ -210,5 +211,21 @@ func TestWriteWarnsOfAnotherPartitioner(t *testing.T) {
 		write("carl", "crc32", "does not fit 2 of 2 sampled keys")
 		write("dora", "murmur2", "does not fit 1 of 3 sampled keys")
 		postFor(t, a["reset_url"], "", 200, "reset")
+	}
+}
+
+// Like Kafka, this broker reports a topic as unknown while it creates it.
+func TestRESTProxyAwaitsNewTopic(t *testing.T) {
+	t.Parallel()
+	input, _ := pipe(t)
+	a := startEphemeral(t, t.TempDir(), input, "broker", "--set", "test.timing=kafka").addresses
+	for _, topic := range []string{"a", "b"} { // the first record also waits for a producer id
+		resp, err := http.Post(a["rest_url"]+"/topics/"+topic, "application/vnd.kafka.json.v2+json", strings.NewReader(`{"records": [{"value": 1}]}`))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if body, err := io.ReadAll(resp.Body); errors.Join(err, resp.Body.Close()) != nil || !strings.Contains(string(body), `"offset":0`) {
+			t.Errorf("topic %s: %s, %v", topic, body, err)
+		}
 	}
 }

@@ -15,12 +15,15 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/client/producer"
+	"weir/internal/sys/steady"
 	"weir/internal/text/repeats"
 )
 
 const (
 	retryPause = 100 * time.Millisecond
 	maxRetries = 50
+	// creationTime is how long a record waits for a missing topic. Kafka reports a topic as unknown while it creates it.
+	creationTime = time.Second
 )
 
 // Producer writes the records of clients that wait for the answer.
@@ -57,6 +60,7 @@ type Delivery struct {
 	Offset    int64
 	Timestamp time.Time
 
+	sent   time.Time
 	topic  string
 	wanted int32       // the partition that the client has chosen, or AnyPartition
 	record *kgo.Record // nil if it is not needed anymore
@@ -90,7 +94,7 @@ func (p *Producer) Send(r *kgo.Record) *Delivery { return p.send(r, nil) }
 
 func (p *Producer) send(r *kgo.Record, s *Sequence) *Delivery {
 	p.checkKeys(r)
-	d := &Delivery{topic: r.Topic, wanted: r.Partition, record: r, done: make(chan struct{}), sequence: s}
+	d := &Delivery{sent: time.Now(), topic: r.Topic, wanted: r.Partition, record: r, done: make(chan struct{}), sequence: s}
 	p.Client.Produce(p.patience.context(p.Within), r, func(_ *kgo.Record, err error) {
 		p.sizes.note(r, err)
 		d.wasTooLarge, d.firstPartition = producer.IsTooLarge(err), r.Partition
@@ -152,11 +156,17 @@ func (p *Producer) renew(ctx context.Context, d *Delivery) {
 	q := kmsg.NewPtrMetadataRequest() // kadm could respond from the client's cache
 	q.Topics = []kmsg.MetadataRequestTopic{{Topic: &d.topic}}
 	q.AllowAutoTopicCreation = false
-	found, err := q.RequestWith(ctx, p.Client)
-	if err != nil || len(found.Topics) == 0 {
-		return
+	partitions := 0 // also if there is no such topic
+	for {
+		found, err := q.RequestWith(ctx, p.Client)
+		if err != nil || len(found.Topics) == 0 {
+			return
+		}
+		partitions = len(found.Topics[0].Partitions)
+		if partitions > 0 || time.Since(d.sent) > creationTime || steady.Sleep(ctx, retryPause) != nil {
+			break
+		}
 	}
-	partitions := len(found.Topics[0].Partitions) // 0 if there is no such topic
 	if partitions > 0 && int(d.wanted) < partitions {
 		p.sendAgain(ctx, d)
 	}
