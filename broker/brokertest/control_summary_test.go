@@ -117,17 +117,19 @@ func TestSummaryBeginsWithTheLastTest(t *testing.T) {
 		"Groups:\n  the-last-test: Stable, members: 1, lag in the-last-test: 2\n  earlier6: ",
 		"and 3 more, including these with members and lag: earlier0\n", `Findings:
   fact nothing-committed (group "the-last-test"`)
+	kafka.Produce("earlier0", order("tea"))
+	wantSummary(t, kafka, "Groups:\n  earlier0: ")
 }
 
 func TestSummaryNamesCommitsThatAreOneShort(t *testing.T) {
 	for name, tc := range map[string]struct {
-		commits []int64 // after each record
-		isNamed bool
+		commits             []int64 // after each record
+		isNamed, isPossible bool
 	}{
-		"a single record":              {[]int64{0}, true},
-		"several records":              {[]int64{-1, 1, 2}, true},
-		"correct commits":              {[]int64{1, 2, 3}, false},
-		"a handler that hangs at last": {[]int64{1, 2, 2}, false},
+		"a single record":              {[]int64{0}, false, true},
+		"several records":              {[]int64{-1, 1, 2}, true, true},
+		"correct commits":              {[]int64{1, 2, 3}, false, false},
+		"a handler that hangs at last": {[]int64{1, 2, 2}, false, true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -143,8 +145,9 @@ func TestSummaryNamesCommitsThatAreOneShort(t *testing.T) {
 				}
 			}
 			for _, state := range []string{"running", "closed"} {
-				if text := wantSummary(t, kafka); strings.Contains(text, "commit-off-by-one") != tc.isNamed {
-					t.Errorf("with a %s consumer, want the fact: %v\n%s", state, tc.isNamed, text)
+				text := wantSummary(t, kafka)
+				if strings.Contains(text, "commit-off-by-one") != tc.isNamed || strings.Contains(text, "instead of offset + 1") != tc.isPossible {
+					t.Errorf("with a %s consumer, want the fact: %v, and the remark: %v\n%s", state, tc.isNamed, tc.isPossible, text)
 				}
 				consumer.Close()
 			}

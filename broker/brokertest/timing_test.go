@@ -142,6 +142,28 @@ func TestOnlyClientsThatPollGetQuickFetches(t *testing.T) {
 	})
 }
 
+func TestOnlyAssignedPartitionsGetQuickFetches(t *testing.T) {
+	const wait = 5 * time.Second
+	runTimed(t, "quick", []Option{quickTiming}, func(_ *testing.T, c timed) {
+		c.join("consumer", "loads-the-coordinator")
+		member, reader := c.dial(""), timed{plainConn: c.dial("")}
+		join := classicJoin("classic", "m")
+		join.ProtocolType, join.Protocols[0].Metadata = "consumer", (&kmsg.ConsumerMemberMetadata{Topics: []string{"a"}}).AppendTo(nil)
+		joined := member.call(join).(*kmsg.JoinGroupResponse)
+		reader.wantWait("during the join", idleFetch(wait, 1), nil, wait)
+		assignment := kmsg.ConsumerMemberAssignment{Topics: []kmsg.ConsumerMemberAssignmentTopic{{Topic: "a", Partitions: []int32{0}}}}
+		member.call(&kmsg.SyncGroupRequest{
+			Group: "classic", Generation: joined.Generation, MemberID: joined.MemberID,
+			GroupAssignment: []kmsg.SyncGroupRequestGroupAssignment{{MemberID: joined.MemberID, MemberAssignment: assignment.AppendTo(nil)}},
+		})
+		other := idleFetch(wait, 1)
+		other.Topics[0].Partitions[0].Partition = 1
+		reader.wantWait("another partition", other, nil, wait)
+		reader.wantWait("its partition", idleFetch(wait, 1), func() { _ = member.Close() }, quickInterval) // a pipe cannot fail
+		reader.wantWait("before the member has reconnected", idleFetch(wait, 1), nil, quickInterval)
+	})
+}
+
 func TestKafkasTimingRemovesConveniences(t *testing.T) {
 	kafkaTiming := Set("test.timing", "kafka")
 	for name, tc := range map[string]struct {
@@ -178,6 +200,9 @@ func TestKafkasTimingRemovesConveniences(t *testing.T) {
 			}
 			c.join("consumer", "loads-the-coordinator")
 			c.wantWait("the first join", classicJoin("classic", "m"), nil, tc.delay)
+			election := classicJoin("registries", "m")
+			election.ProtocolType = "sr"
+			c.wantWait("a schema registry's join", election, nil, time.Millisecond)
 		})
 	}
 }

@@ -93,11 +93,24 @@ func (g *Group) String() string {
 	if len(all) > maxShown {
 		fmt.Fprintf(&b, "\n  and %d more partitions", len(all)-maxShown)
 	}
+	if g.isOneShort() {
+		b.WriteString("\n  " + oneShortRemark)
+	}
 	if len(g.remembered) > 0 {
 		fmt.Fprintf(&b, "\n  no member has the topics %q, but a consumer of the group has asked for them: to ignore "+
 			"them, specify the topics to wait for", g.remembered[:min(len(g.remembered), maxShown)])
 	}
 	return b.String()
+}
+
+// oneShortRemark names both causes, because the offsets cannot tell them apart. The fact commit-off-by-one has the history.
+const oneShortRemark = "either the last record is not processed, or the consumer commits its offset instead of offset + 1"
+
+// isOneShort reports whether the group has committed the offset of the newest record wherever it is behind.
+func (g *Group) isOneShort() bool {
+	behind := slices.DeleteFunc(slices.Clone(g.Partitions), func(p Position) bool { return p.CaughtUp })
+	return g.Type != "share" && len(behind) > 0 &&
+		!slices.ContainsFunc(behind, func(p Position) bool { return p.Lag != 1 || !p.hasValidOffset || p.isHeld })
 }
 
 // atCoordinator calls f with the handlers of a group's coordinator.

@@ -11,6 +11,7 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"weir/broker/internal/coordinator/group"
 	"weir/broker/internal/request/api"
 	"weir/protocol/record"
 )
@@ -142,22 +143,24 @@ func (c *Control) summarizeFindings(ctx context.Context) section {
 	return s
 }
 
-// summarizeGroups adds a line for each group. A stuck group shows no activity, so the remark names those
-// that have members and lag.
+// summarizeGroups adds a line for each group. A stuck group can be less active than the others, so the remark names
+// those that have members and lag.
 func (v view) summarizeGroups(ctx context.Context, s *section) {
 	var names, behind []string
 	isEmpty := map[string]bool{}
 	s.err = eachRunning(ctx, v.control, func(ctx context.Context, s *api.Server) error {
 		all, err := listGroups(ctx, s)
 		for _, g := range all {
-			names, isEmpty[g.Group] = append(names, g.Group), g.GroupState == "Empty"
+			if g.ProtocolType != group.RegistryProtocol {
+				names, isEmpty[g.Group] = append(names, g.Group), g.GroupState == "Empty"
+			}
 		}
 		return err
 	})
 	if s.err == nil && len(names) == 0 && v.control.notRunning() != "" {
 		s.err = errors.New("a stopped broker may coordinate groups")
 	}
-	shown, others := mostRecent(sortedSet(names), summaryGroups, v.control.faults.Activity.OfGroup)
+	shown, others := mostRecent(sortedSet(names), summaryGroups, v.control.activityOfGroup)
 	s.omitted = len(others)
 	for i, name := range slices.Concat(shown, slices.DeleteFunc(others, func(name string) bool { return isEmpty[name] })) {
 		switch g, err := v.describeGroup(ctx, name, scope{withGone: true}); {
@@ -177,6 +180,15 @@ func (v view) summarizeGroups(ctx context.Context, s *section) {
 	}
 }
 
+// activityOfGroup includes the records that have arrived for the group's members.
+func (c *Control) activityOfGroup(name string) time.Time {
+	times := []time.Time{c.faults.Activity.OfGroup(name)}
+	for _, topic := range c.faults.Subscriptions.Of(name, false).Topics {
+		times = append(times, c.faults.Activity.OfTopic(topic))
+	}
+	return slices.MaxFunc(times, time.Time.Compare)
+}
+
 // summary returns a line with the group's largest lags.
 func (g *Group) summary() string {
 	lags, topics := map[string]int64{}, []string{}
@@ -193,6 +205,9 @@ func (g *Group) summary() string {
 	}
 	if len(topics) > summaryLags {
 		line += fmt.Sprintf(", and %d more topics", len(topics)-summaryLags)
+	}
+	if g.isOneShort() {
+		line += " (" + oneShortRemark + ")"
 	}
 	return line
 }

@@ -9,9 +9,19 @@ import (
 // A Fetch names no group. If its connection names no known library either, it belongs to a group's member if both of
 // these hold for each of its partitions:
 //
-//  1. An expected member with its client id and host, and without such a name, subscribes to the topic.
-//  2. No more connections of that client read the partition than there are such groups. A group gives a partition to one
-//     member, so another connection is another reader. The default client id of kafka-go is the same in a whole process.
+//  1. A member with its client id and host, and without such a name, reads the partition. The member has not left, but
+//     may be disconnected, because after a broker's restart it fetches before it sends a heartbeat.
+//  2. No more connections of that client fetch the partition than there are such members. Another connection is another
+//     reader: the default client id of kafka-go is the same in a whole process.
+
+// NoteAssignment records the partitions that SyncGroup has given to a classic member. It keeps assigned.
+func (s *Subscriptions) NoteAssignment(group, member string, assigned []findings.Partition) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if m := s.groups[group][subscriberID{member: member}]; m != nil {
+		m.assigned = assigned
+	}
+}
 
 // NoteReads records the partitions that a connection fetches now, or none if it is closed. It keeps reads.
 func (s *Subscriptions) NoteReads(c *Connection, reads []findings.Reader) {
@@ -36,29 +46,39 @@ func (s *Subscriptions) NoteReads(c *Connection, reads []findings.Reader) {
 func (s *Subscriptions) ReadsAsMember(c *Connection) (isMember, isAmbiguous bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	isMember = len(c.reads) > 0
-	groups, isKnown := 0, false
-	for i, r := range c.reads {
-		if i == 0 || r.Topic != c.reads[i-1].Topic {
-			groups, isKnown = s.groupsOf(r)
+	if len(c.reads) == 0 {
+		return false, false
+	}
+	members := s.membersLike(c.reads[0])
+	isMember = true
+	for _, r := range c.reads {
+		n, isKnown := 0, false
+		for _, m := range members {
+			// All readers of a library that a join has revealed poll.
+			isKnown = isKnown || slices.Contains(m.topics, r.Topic) && findings.IsKnownToPoll(m.client.Software)
+			if m.reads(r.Partition) {
+				n++
+			}
 		}
-		isMember = isMember && groups > 0
-		isAmbiguous = isAmbiguous || !isKnown && s.readers[r] > max(groups, 1)
+		isMember = isMember && (isKnown || n > 0)
+		isAmbiguous = isAmbiguous || !isKnown && s.readers[r] > max(n, 1)
 	}
 	return isMember, isAmbiguous
 }
 
-// groupsOf counts the groups in which a reader can be a member. isKnown is set if a member's join has revealed a library
-// all of whose readers poll.
-func (s *Subscriptions) groupsOf(r findings.Reader) (n int, isKnown bool) {
+// membersLike returns the members that can be a reader.
+func (s *Subscriptions) membersLike(r findings.Reader) (all []*subscriber) {
 	for _, members := range s.groups {
 		for _, m := range members {
-			isSameClient := !m.isNamed && findings.NewReader(m.client, r.Partition) == r
-			if isSameClient && m.isExpected() && slices.Contains(m.topics, r.Topic) {
-				n, isKnown = n+1, isKnown || findings.IsKnownToPoll(m.client.Software)
-				break
+			if !m.isNamed && !m.hasLeft && m.counts(true) && findings.NewReader(m.client, r.Partition) == r {
+				all = append(all, m)
 			}
 		}
 	}
-	return n, isKnown
+	return all
+}
+
+// reads goes by the subscription if the member is not a classic one.
+func (m *subscriber) reads(at findings.Partition) bool {
+	return slices.Contains(m.assigned, at) || m.joinedAt.IsZero() && slices.Contains(m.topics, at.Topic)
 }

@@ -50,8 +50,9 @@ type subscriber struct {
 	isNamed          bool
 	topics           []string // sorted
 	pattern          string
-	lookups          []*lookup // as of its last join
-	joinedAt         time.Time // of a classic member
+	assigned         []findings.Partition // of a classic member, since its last join
+	lookups          []*lookup            // as of its last join
+	joinedAt         time.Time            // of a classic member
 	joinedOn, seenOn *Connection
 	hasLeft          bool
 	isRecent         bool // seen since the last reset, and not replaced
@@ -96,9 +97,9 @@ func (s *Subscriptions) NoteMember(c *Connection, r MemberRequest) {
 	}
 	before := *m
 	if r.Joins {
-		*m = subscriber{joinedOn: c}
+		*m = subscriber{joinedOn: c, client: r.Client, isNamed: r.IsNamed}
 	}
-	m.client, m.isNamed, m.seenOn, m.isRecent = r.Client, r.IsNamed, c, true
+	m.seenOn, m.isRecent = c, true
 	if m.hasLeft = m.hasLeft || r.Leaves; m.hasLeft {
 		return
 	}

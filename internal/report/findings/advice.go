@@ -102,8 +102,12 @@ func CommitAdvice(c Client, groupType string) string {
 	case library == librdkafka:
 		return reason + "set enable.auto.offset.store=false, store each offset after processing (store_offsets), and then " +
 			"lower auto.commit.interval.ms"
-	case library == kafkaPython || library == aiokafka:
+	case library == aiokafka:
 		return reason + "set enable_auto_commit=False, and call commit() after processing"
+	case library == kafkaPython:
+		return "If the thread that polls also processes the records, lower auto_commit_interval_ms"
+	case library == kafkaJS:
+		return "By default, KafkaJS commits as soon as the handler has finished a batch"
 	}
-	return reason + "store or commit each offset after processing"
+	return reason + "commit each offset after processing, and then lower the interval, such as kafka-go's CommitInterval"
 }

@@ -2,6 +2,7 @@ package findings
 
 import (
 	"fmt"
+	"path"
 	"slices"
 	"strings"
 	"time"
@@ -45,6 +46,9 @@ func (h *HTTPRejections) Note(now time.Time, q HTTPRequest, status int, message 
 		h.all = slices.DeleteFunc(h.all, func(x httpRejection) bool { return x.isStepTo(q) })
 		return
 	}
+	if status == statusNotFound && q.isProbe() {
+		return
+	}
 	q.Method, q.Path = clip(q.Method), clip(q.Path)
 	x := httpRejection{q, status, rejected{first: now}}
 	if i := slices.IndexFunc(h.all, func(old httpRejection) bool { return old.HTTPRequest == q && old.status == status }); i >= 0 {
@@ -57,14 +61,30 @@ func (h *HTTPRejections) Note(now time.Time, q HTTPRequest, status int, message 
 	h.all = append(h.all, x)
 }
 
+// isProbe reports whether a request asks for something optional. Confluent's serializers send these.
+func (q HTTPRequest) isProbe() bool {
+	below := q.Path
+	if rest, ok := strings.CutPrefix(below, "/contexts/"); ok {
+		below = rest[max(strings.Index(rest, "/"), 0):]
+	}
+	return q.Method == "GET" && slices.ContainsFunc([]string{"/associations/", "/config/", "/mode/"}, func(prefix string) bool {
+		return strings.HasPrefix(below, prefix)
+	})
+}
+
 // isStepTo reports whether a rejection was only a step to a request that has succeeded: a client authenticates after
 // a challenge, and creates what it has looked for. For a schema, it looks at several paths of the subject.
 func (x httpRejection) isStepTo(q HTTPRequest) bool {
-	if x.HTTPRequest == q {
-		return x.status == statusUnauthorized || x.status == statusNotFound
+	switch subject := q.registers(); {
+	case x.status == statusUnauthorized:
+		return x.HTTPRequest == q
+	case x.status != statusNotFound || x.Service != q.Service:
+		return false
+	case subject != "":
+		return strings.Contains(x.Path+"/", "/"+subject+"/")
 	}
-	subject := q.registers()
-	return x.status == statusNotFound && x.Service == q.Service && subject != "" && strings.Contains(x.Path+"/", "/"+subject+"/")
+	// The body of another POST can name another schema or partition.
+	return x.Method == "GET" && (x.HTTPRequest == q || q.Method == "POST" && path.Dir(x.Path) == q.Path)
 }
 
 // registers returns the subject in which a request registers a schema, or "".

@@ -172,6 +172,7 @@ func TestCommitOffByOne(t *testing.T) {
 		"each record of a batch":          {commits: []commit{{0, 5}, {3, 5}, {4, 5}}, isNamed: true},
 		"a handler that hangs in a batch": {commits: []commit{{1, 5}, {4, 5}, {4, 5}}},
 		"a commit has reached the end":    {commits: []commit{{1, 1}, {2, 3}, {4, 5}}},
+		"a failure at the first record":   {commits: []commit{{4, 5}}},
 		"more lag":                        {commits: []commit{{1, 2}, {2, 3}}},
 		"transactions":                    {commits: []commit{{2, 3}, {4, 5}}, isMarker: true},
 		"no commit was seen":              {},

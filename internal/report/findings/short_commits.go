@@ -11,8 +11,8 @@ import (
 //  1. The group's offset is that of the newest record, in each partition in which it has committed one. A transaction's
 //     marker is no record.
 //  2. No commit has ever reached the end of a partition.
-//  3. Commits have stopped one short at two offsets or in two partitions. Or one was 0 although there was a record,
-//     which says that nothing was processed.
+//  3. In one partition, commits have stopped one short at two offsets. A commit of 0 counts as a stop if there was a
+//     record. It proves nothing alone, because some clients commit their position before they have read anything.
 
 // shortCommits describes the commits of a position.
 type shortCommits struct {
@@ -21,7 +21,6 @@ type shortCommits struct {
 	hasReachedEnd bool
 	stops         int   // the offsets at which a commit was one short
 	stop          int64 // the last of them
-	hasZero       bool  // a commit of 0 with a record
 	isShort       bool  // at the last evaluation
 }
 
@@ -29,7 +28,8 @@ type shortCommits struct {
 func (x *shortCommits) note(offset, end int64) {
 	x.last = offset
 	x.hasReachedEnd = x.hasReachedEnd || offset == end
-	if offset >= 0 && end == offset+1 && (x.stops == 0 || x.stop != offset) {
+	isStop := offset >= 0 && end == offset+1 || offset == 0 && end > 0
+	if isStop && (x.stops == 0 || x.stop != offset) {
 		x.stops, x.stop = x.stops+1, offset
 	}
 }
@@ -41,7 +41,6 @@ func (r *Rules) NoteCommit(now time.Time, group string, at Partition, offset, en
 	if p, ok := r.positions.get(positionKey{group, at}); ok && offset >= 0 {
 		p.active, p.short.hasCommitted = now, true
 		p.short.note(offset, end)
-		p.short.hasZero = p.short.hasZero || offset == 0 && end > 0
 	}
 }
 
@@ -62,34 +61,23 @@ func (p *position) checkShort(q Question, a *Answer) {
 
 // addShortCommits adds one fact for each group and topic.
 func (r *Rules) addShortCommits(l *factList) {
-	type tally struct {
-		first       positionKey
-		stops       int
-		isProven    bool
-		isDisproven bool
-	}
-	topics := map[findingKey]*tally{}
+	proofs, isDisproven := map[findingKey]positionKey{}, map[findingKey]bool{} // by group and topic
 	for k, p := range r.positions.all() {
-		if !p.short.hasCommitted {
-			continue
-		}
 		key := findingKey{group: k.group, topic: k.Topic}
-		if topics[key] == nil {
-			topics[key] = &tally{first: k}
+		if p.short.hasCommitted && !p.short.isShort {
+			isDisproven[key] = true
+		} else if first, ok := proofs[key]; p.short.stops > 1 && (!ok || k.Index < first.Index) {
+			proofs[key] = k
 		}
-		t := topics[key]
-		t.first.Index = min(t.first.Index, k.Index)
-		t.stops += p.short.stops
-		t.isProven, t.isDisproven = t.isProven || t.stops > 1 || p.short.hasZero, t.isDisproven || !p.short.isShort
 	}
-	for _, t := range topics {
-		if p, _ := r.positions.get(t.first); t.isProven && !t.isDisproven {
+	for key, k := range proofs {
+		if p, _ := r.positions.get(k); !isDisproven[key] {
 			l.add(Finding{
-				Name: CommitOffByOne, Group: t.first.group, Topic: t.first.Topic,
+				Name: CommitOffByOne, Group: k.group, Topic: k.Topic,
 				Evidence: fmt.Sprintf("The commits of %s always stop one short: it has committed %d in partition %d, which is the "+
-					"offset of the newest record.", p.client, p.short.last, t.first.Index),
-				Fix: "Commit the offset of the next record, which is the processed record's offset + 1. " +
-					"Otherwise each restart or rebalance delivers the last record again. A handler that is stuck at that record can look the same.",
+					"offset of the newest record.", p.client, p.short.last, k.Index),
+				Fix: "If it has processed that record, commit the offset of the next one (offset + 1). Otherwise each restart or " +
+					"rebalance delivers the last record again.",
 			})
 		}
 	}

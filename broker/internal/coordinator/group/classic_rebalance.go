@@ -33,6 +33,9 @@ func (s classicStep) prepareRebalance() {
 	s.setState(statePreparing)
 	if initial {
 		c.delayMs = s.machine.cfg.InitialRebalanceDelayMs
+		if s.machine.cfg.SparesRegistry && c.protocolType == RegistryProtocol {
+			c.delayMs = 0
+		}
 		c.remainingMs = max(int32(c.rebalanceMs())-c.delayMs, 0)
 		s.setJoinTimer(int64(c.delayMs))
 	} else if c.allJoined() {

@@ -6,7 +6,10 @@ type Config struct {
 	MinSessionMs            int32 // group.min.session.timeout.ms
 	MaxSessionMs            int32 // group.max.session.timeout.ms
 	InitialRebalanceDelayMs int32 // group.initial.rebalance.delay.ms
-	MaxSize                 int32 // group.max.size
+	// SparesRegistry removes that delay for schema registries. A test broker's registry elects its leader only at its first
+	// request, whereas one beside Kafka is ready before the test.
+	SparesRegistry bool
+	MaxSize        int32 // group.max.size
 
 	OffsetMetadataMaxBytes  int32 // offset.metadata.max.bytes
 	OffsetsRetentionMs      int64 // offsets.retention.minutes
@@ -61,3 +64,6 @@ type StreamsConfig struct {
 	Standbys       int32    // streams.num.standby.replicas
 	RackTags       []string // streams.rack.aware.assignment.tags
 }
+
+// RegistryProtocol is the protocol type of the group in which schema registries elect their leader.
+const RegistryProtocol = "sr"

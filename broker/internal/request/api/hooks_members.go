@@ -110,13 +110,33 @@ func (s *Session) subscriber() *fault.Connection {
 	return s.hooks.subscriber
 }
 
+// subscriberName shortens a member id, because at its first join a classic member has only the uuid that will end it.
+func subscriberName(member string) string { return member[max(len(member)-uuidLength, 0):] }
+
+// noteAssignment tells the control API, if there is one, the partitions in a successful SyncGroup, and ignores other requests.
+func (s *Server) noteAssignment(request kmsg.Request, response Response) {
+	resp, ok := response.(*kmsg.SyncGroupResponse)
+	if !ok || s.Faults == nil {
+		return
+	}
+	var assignment kmsg.ConsumerMemberAssignment
+	_ = assignment.ReadFrom(resp.MemberAssignment) // the topics are readable even with a wrong version
+	var all []findings.Partition
+	for _, t := range assignment.Topics {
+		for _, p := range t.Partitions {
+			all = append(all, findings.Partition{Topic: t.Topic, Index: p})
+		}
+	}
+	q := request.(*kmsg.SyncGroupRequest)
+	s.Faults.Subscriptions.NoteAssignment(q.Group, subscriberName(q.MemberID), all)
+}
+
 // noteSubscription tells the control API, if there is one, what a member's request says of its topics.
 func (s *Server) noteSubscription(c *Call, group, member string, joins bool) {
 	if s.Faults == nil {
 		return
 	}
-	// At its first join, a classic member has only the uuid that will end its id.
-	r := fault.MemberRequest{Group: group, Member: member[max(len(member)-uuidLength, 0):], Joins: joins}
+	r := fault.MemberRequest{Group: group, Member: subscriberName(member), Joins: joins}
 	if conn := s.observedConn(c); conn != nil {
 		r.Client, r.IsNamed = conn.Client(), c.Session.isKnownToPoll()
 	}

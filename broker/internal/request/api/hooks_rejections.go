@@ -74,6 +74,7 @@ func (h hooks) onGroupResponse(id string, q kmsg.Request, resp Response) {
 	}
 	if h.observed != nil && code == protocol.None {
 		h.observeCommit(q)
+		h.s.noteAssignment(q, resp)
 	}
 	if h.observed == nil || !findings.IsRejection(code) {
 		return

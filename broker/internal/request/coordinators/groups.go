@@ -220,6 +220,7 @@ func (g *Groups) machineConfig(img *controller.Image) *group.Config {
 		MinSessionMs:            number("group.min.session.timeout.ms"),
 		MaxSessionMs:            number("group.max.session.timeout.ms"),
 		InitialRebalanceDelayMs: number("group.initial.rebalance.delay.ms"),
+		SparesRegistry:          g.leadership.settings.Bool("internal.kafka.timing"),
 		MaxSize:                 number("group.max.size"),
 		OffsetMetadataMaxBytes:  number("offset.metadata.max.bytes"),
 		OffsetsRetentionMs:      l.Int64("offsets.retention.minutes") * time.Minute.Milliseconds(),
