@@ -20,6 +20,7 @@ import (
 	"weir/broker/otel"
 	"weir/cmd/weir/internal/commands"
 	"weir/cmd/weir/internal/container"
+	"weir/cmd/weir/internal/ephemeral"
 	"weir/cmd/weir/internal/services"
 	"weir/cmd/weir/internal/tools"
 	"weir/config"
@@ -80,7 +81,7 @@ func runBroker(flags settingFlags, p process) (err error) {
 	defer flags.ephemeral.clean(log)()
 	warn(log, warnings)
 	if err == nil {
-		err = cmp.Or(flags.ephemeral.rejectUnknown(flags.sets, warnings), flags.ephemeral.secured.Check(static))
+		err = cmp.Or(flags.ephemeral.rejectUnknown(flags.sets, static, warnings), flags.ephemeral.secured.Check(static))
 	}
 	if err != nil {
 		return err
@@ -111,6 +112,9 @@ func runBroker(flags settingFlags, p process) (err error) {
 	defer spans.Close()
 	setup := broker.Config{Settings: static, Logger: log, Version: programVersion(),
 		LoginFile: jaas.FileOfEnvironment(p.environ), Spans: spans, Listen: container.Listen(static)}
+	if flags.ephemeral.on {
+		setup.Listen = ephemeral.AvoidUsedPorts(p.environ, setup.Listen)
+	}
 	embedded.OfferTo(&setup)
 	started, err := flags.ephemeral.startNodes(ctx, setup)
 	if err != nil {

@@ -115,13 +115,16 @@ func (e *ephemeralBroker) addDefaults(given []config.Source) (_ []config.Source,
 
 // rejectUnknown fails for a config of --set that does not exist, because the test would run without it. Files,
 // variables and --override are Kafka's ways to give a config, and stay as tolerant as Kafka.
-func (e *ephemeralBroker) rejectUnknown(sets []string, warnings []config.Warning) error {
-	for _, w := range warnings {
+func (e *ephemeralBroker) rejectUnknown(sets []string, s *config.Static, warnings []config.Warning) error {
+	if !e.on {
+		return nil
+	}
+	for _, w := range slices.Concat(warnings, services.UnknownToRegistry(s)) {
 		isFromSet := slices.ContainsFunc(sets, func(set string) bool {
 			name, _, _ := strings.Cut(set, "=")
 			return strings.TrimSpace(name) == w.Key
 		})
-		if e.on && w.IsUnknown && isFromSet {
+		if w.IsUnknown && isFromSet {
 			return errors.New(w.Text)
 		}
 	}

@@ -286,12 +286,17 @@ func TestEphemeralDoesNotStart(t *testing.T) {
 func TestEphemeralRejectsMisspelledConfig(t *testing.T) {
 	t.Parallel()
 	const misspelled = "auto.create.topic.enable=false"
-	out, err := command(t, "broker", "--ephemeral", "--set", misspelled).CombinedOutput()
-	if err == nil || !strings.HasSuffix(string(out), "did you mean auto.create.topics.enable?\n") {
-		t.Errorf("%v, %s", err, out)
+	for set, meant := range map[string]string{
+		misspelled: "auto.create.topics.enable",
+		"schema.registry.compatibilty.level=NONE": "schema.registry.schema.compatibility.level",
+	} {
+		out, err := command(t, "broker", "--ephemeral", "--set", set).CombinedOutput()
+		if err == nil || !strings.HasSuffix(string(out), "did you mean "+meant+"?\n") {
+			t.Errorf("%v, %s", err, out)
+		}
 	}
 	input, _ := pipe(t)
-	startEphemeral(t, t.TempDir(), input, "broker", "--override", misspelled, "--set", "zookeeper.session.timeout.ms=1000")
+	startEphemeral(t, t.TempDir(), input, "broker", "--override", misspelled, "--set", "group.share.enable=true") // of Kafka 4.1
 }
 
 // Only on a test broker does test.timing=kafka change other defaults.
@@ -306,6 +311,7 @@ func TestKafkasTiming(t *testing.T) {
 	}{
 		"default":          {isEphemeral: true},
 		"variable":         {environ: []string{variable}, isEphemeral: true, delay: 3000, isKafka: true},
+		"empty variable":   {environ: []string{"WEIR_TEST_TIMING="}, isEphemeral: true},
 		"explicit timing":  {environ: []string{variable}, sets: []string{"test.timing=quick"}, isEphemeral: true},
 		"explicit delay":   {sets: []string{delay + "=7", "test.timing=kafka"}, isEphemeral: true, delay: 7, isKafka: true},
 		"any other broker": {environ: []string{variable}, delay: 3000},

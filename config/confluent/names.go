@@ -1,8 +1,11 @@
 package confluent
 
 import (
+	"cmp"
 	"slices"
 	"strings"
+
+	"weir/internal/text/spelling"
 )
 
 // effects lists the settings of a program that Weir acts on, and those that it does not need. A
@@ -71,4 +74,9 @@ func matches(names []string, name string) bool {
 	return slices.ContainsFunc(names, func(entry string) bool {
 		return entry == name || strings.HasSuffix(entry, ".") && strings.HasPrefix(name, entry)
 	})
+}
+
+// SimilarRegistryConfig returns the config of the schema registry that a name is a misspelling of, or "".
+func SimilarRegistryConfig(name string) string {
+	return cmp.Or(spelling.Similar(name, registryEffects.used), spelling.Similar("schema."+name, registryEffects.used))
 }

@@ -132,6 +132,22 @@ func registryClientConfigs(s *config.Static) client.Properties {
 	return p
 }
 
+// UnknownToRegistry returns a warning for each config that the broker's schema registry would ignore.
+func UnknownToRegistry(s *config.Static) (all []config.Warning) {
+	settings, err := readRegistry(s)
+	if err != nil { // Listen reports it
+		return nil
+	}
+	for _, name := range settings.Ignored {
+		text := "the schema registry does not support the config " + registryPrefix + name
+		if similar := confluent.SimilarRegistryConfig(name); similar != "" && similar != name {
+			text += ": did you mean " + registryPrefix + strings.TrimPrefix(similar, registryPrefix) + "?"
+		}
+		all = append(all, config.Warning{Key: registryPrefix + name, Text: text, IsUnknown: true})
+	}
+	return all
+}
+
 // readRegistry reads the settings of the registry. Some of Confluent's names begin with the prefix
 // themselves, and need it only once.
 func readRegistry(s *config.Static) (*confluent.Registry, error) {
