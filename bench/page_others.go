@@ -9,6 +9,7 @@ const pageOthers = "" +
 	"\n" +
 	"| Subject | Result | Method |\n" +
 	"|---|---|---|\n" +
+	"| a test with a new broker, or with a reset | 47 or 7 ms with pytest, 52 or 13 ms with JUnit, 48 or 6 ms in Node.js | 220 tests that write and read one record, minus 20; the median of three runs |\n" +
 	"| memory of `weir consume --where` | under 140 MiB, for one million and for ten million JSON records of 70 B | [consume-where.json](../bench/results/consume-where.json) |\n" +
 	"| [hot reload](recipes.md#avoid-the-45-second-wait-after-a-hot-reload) | a killed consumer's successor commits after 1.3 s, or 5.4 s with KIP-848 | `TestHotReload`, [facts.json](../bench/results/facts.json) |\n" +
 	"| [facts](troubleshooting.md#facts) about a consumer | appear within 0.7 s; repeated-delivery and nothing-committed within 5.0 s, including the first rebalance | `TestFacts`, the same file |\n" +
