@@ -16,7 +16,10 @@ const release = "994f6ac"
 
 // corrections has the differences that correct a wrong result of the release, as a failure names them.
 // Each value quotes at least three words of the entry in docs/upgrading.md.
-var corrections = map[string]string{}
+var corrections = map[string]string{
+	`TestTranscripts/control: http POST $CONTROL_URL/groups/wait '{"group": "billing", "until": "caught_up", "members": 1}': ` +
+		`output[0].hint`: "no longer recommends quick configs to these clients",
+}
 
 const heading = "## From " + release + " or older"
 
