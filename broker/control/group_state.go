@@ -75,8 +75,7 @@ func (g *Group) String() string {
 			b.WriteString(", not connected")
 		}
 	}
-	behind := slices.DeleteFunc(slices.Clone(g.Partitions), func(p Position) bool { return p.CaughtUp })
-	all := append(behind, slices.DeleteFunc(slices.Clone(g.Partitions), func(p Position) bool { return !p.CaughtUp })...)
+	all := append(g.behind(), slices.DeleteFunc(slices.Clone(g.Partitions), func(p Position) bool { return !p.CaughtUp })...)
 	for _, p := range all[:min(len(all), maxShown)] {
 		committed := "no committed offset"
 		if p.Committed != nil {
@@ -103,12 +102,17 @@ func (g *Group) String() string {
 	return b.String()
 }
 
+// behind returns the partitions in which the group has not caught up.
+func (g *Group) behind() []Position {
+	return slices.DeleteFunc(slices.Clone(g.Partitions), func(p Position) bool { return p.CaughtUp })
+}
+
 // oneShortRemark names both causes, because the offsets cannot tell them apart. The fact commit-off-by-one has the history.
 const oneShortRemark = "either the last record is not processed, or the consumer commits its offset instead of offset + 1"
 
 // isOneShort reports whether the group has committed the offset of the newest record wherever it is behind.
 func (g *Group) isOneShort() bool {
-	behind := slices.DeleteFunc(slices.Clone(g.Partitions), func(p Position) bool { return p.CaughtUp })
+	behind := g.behind()
 	return g.Type != "share" && len(behind) > 0 &&
 		!slices.ContainsFunc(behind, func(p Position) bool { return p.Lag != 1 || !p.hasValidOffset || p.isHeld })
 }

@@ -57,14 +57,16 @@ type section struct {
 	title   string
 	entries []string
 	omitted int
-	remark  string // about the omitted entries
-	err     error  // why there may be others
+	remark  string   // about the omitted entries
+	gaps    []string // lines that are never omitted
+	err     error    // why there may be others
 }
 
 func (s section) String() string {
 	if s.omitted > 0 {
 		s.entries = append(s.entries, fmt.Sprintf("and %d more%s", s.omitted, s.remark))
 	}
+	s.entries = append(s.entries, s.gaps...)
 	if s.err != nil {
 		s.entries = append(s.entries, "incomplete: "+s.err.Error())
 	}
@@ -137,8 +139,8 @@ func (c *Control) summarizeFindings(ctx context.Context) section {
 	for _, f := range shown {
 		s.entries = append(s.entries, f.String())
 	}
-	if len(found.Gaps) > 0 {
-		s.err = cmp.Or(err, fmt.Errorf("findings may be missing from %s", strings.Join(found.Gaps, "; ")))
+	for _, gap := range found.Gaps {
+		s.gaps = append(s.gaps, "findings may be missing from "+gap)
 	}
 	return s
 }
@@ -168,7 +170,7 @@ func (v view) summarizeGroups(ctx context.Context, s *section) {
 			s.err = cmp.Or(s.err, fmt.Errorf("group %q: %w", name, err))
 		case i < len(shown):
 			s.entries = append(s.entries, g.summary())
-		case slices.ContainsFunc(g.Partitions, func(p Position) bool { return !p.CaughtUp }):
+		case len(g.behind()) > 0:
 			behind = append(behind, printable([]byte(name)))
 		}
 		if len(behind) == summaryGroups {

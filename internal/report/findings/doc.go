@@ -20,6 +20,7 @@
 //   - repeated-delivery: a consumer has got the same uncommitted offset at least 3 times.
 //   - uncommitted-delivery: a member got a record at least findings.stall.ms ago, and has not committed since.
 //   - commit-off-by-one: a group's commits always stop at the offset of the newest record, instead of the next one.
+//     Only a broker with the control API reports this.
 //   - nothing-committed: an assigned partition has records and no committed offset.
 //   - rejected-requests: in the last 10 minutes, the broker rejected a client's request or denied it access. The
 //     control API adds the rejections of the schema registry and the REST proxy since the last reset.

@@ -8,7 +8,7 @@ import (
 // CommitOffByOne finds a consumer that commits the offset of the record that it has processed, instead of the next one.
 // A handler that hangs at the newest record also leaves a lag of one, so all of these must hold in a topic:
 //
-//  1. The group's offset is that of the newest record, in each partition in which it has committed one. A transaction's
+//  1. The group has committed the newest record's offset, in each partition in which it has an offset. A transaction's
 //     marker is no record.
 //  2. No commit has ever reached the end of a partition.
 //  3. In one partition, commits have stopped one short at two offsets. A commit of 0 counts as a stop if there was a

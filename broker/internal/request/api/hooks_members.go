@@ -113,10 +113,10 @@ func (s *Session) subscriber() *fault.Connection {
 // subscriberName shortens a member id, because at its first join a classic member has only the uuid that will end it.
 func subscriberName(member string) string { return member[max(len(member)-uuidLength, 0):] }
 
-// noteAssignment tells the control API, if there is one, the partitions in a successful SyncGroup, and ignores other requests.
+// noteAssignment tells the control API the partitions in a successful SyncGroup, and ignores other requests.
 func (s *Server) noteAssignment(request kmsg.Request, response Response) {
 	resp, ok := response.(*kmsg.SyncGroupResponse)
-	if !ok || s.Faults == nil {
+	if !ok {
 		return
 	}
 	var assignment kmsg.ConsumerMemberAssignment

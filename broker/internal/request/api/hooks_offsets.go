@@ -151,7 +151,7 @@ func (f commitFilter) onOffsetCommit(m *group.Machine, q *kmsg.OffsetCommitReque
 	q.Topics = nil
 }
 
-// observeCommit reports the offsets of a commit that has succeeded, and ignores other requests.
+// observeCommit tells the control API the offsets of a commit that has succeeded, and ignores other requests.
 func (h hooks) observeCommit(request kmsg.Request) {
 	isConsumer := true // and no tool that moves offsets
 	note := func(group, topic string, index int32, offset int64) {
@@ -162,9 +162,7 @@ func (h hooks) observeCommit(request kmsg.Request) {
 		if isConsumer {
 			h.s.Observer.Committed(group, t, index, offset)
 		}
-		if h.s.Faults != nil {
-			h.s.Faults.Activity.NoteCommit(group, findings.Partition{Topic: t.Name, Index: index}, offset, h.s.Now())
-		}
+		h.s.Faults.Activity.NoteCommit(group, findings.Partition{Topic: t.Name, Index: index}, offset, h.s.Now())
 	}
 	switch q := request.(type) {
 	case *kmsg.OffsetCommitRequest:

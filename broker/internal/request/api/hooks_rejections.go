@@ -72,7 +72,7 @@ func (h hooks) onGroupResponse(id string, q kmsg.Request, resp Response) {
 	if h.tracked != nil && code == protocol.None {
 		h.trackAssignment(q, resp)
 	}
-	if h.observed != nil && code == protocol.None {
+	if h.s.Faults != nil && h.observed != nil && code == protocol.None { // other brokers do not pay for each commit
 		h.observeCommit(q)
 		h.s.noteAssignment(q, resp)
 	}

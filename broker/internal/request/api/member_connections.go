@@ -102,6 +102,6 @@ func ConnectedMembers(servers []*Server) func(group, member string) bool {
 	}
 	return func(group, member string) bool {
 		return open[keyOfMember(group, member)] ||
-			open[keyOfMember(group, member[max(len(member)-uuidLength, 0):])]
+			open[keyOfMember(group, subscriberName(member))]
 	}
 }

@@ -10,7 +10,7 @@ import (
 )
 
 // AvoidUsedPorts returns a function that listens like next, but chooses no free port that the variable WEIR_USED_PORTS
-// lists. The test packages list those of earlier tests' brokers, to which a leaked client would reconnect. next may be nil.
+// lists. The test packages list earlier brokers' ports, to which a leaked client would reconnect. next may be nil.
 func AvoidUsedPorts(environ []string, next socket.ListenFunc) socket.ListenFunc {
 	var used []string
 	for _, variable := range environ {
