@@ -38,14 +38,13 @@ func (l *line) checkKcat() error {
 }
 
 // parseBytes parses a line that is not text, for which it returns notText unless it is kcat's. kcat escapes only
-// ASCII, and copies other bytes. encoding/json would replace them, so each crosses it as a character of ISO 8859-1.
-func parseBytes(text []byte, notText error) (Record, error) {
+// ASCII, and copies other bytes. The tokenizer would replace them, so each crosses it as a character of ISO 8859-1.
+func parseBytes(in *reader, text []byte, notText error) (Record, error) {
 	text, _ = charmap.ISO8859_1.NewDecoder().Bytes(text) // every byte is a character
-	var l line
-	if json.Unmarshal(text, &l) != nil || !l.isKcat() {
+	if in.read(text); !in.isAlone() || in.mistyped != nil || !in.line.isKcat() {
 		return Record{}, notText
 	}
-	r, err := parseText(text)
+	r, err := record(in)
 	encoder := charmap.ISO8859_1.NewEncoder()
 	narrow := func(wide []byte) []byte {
 		if len(wide) == 0 { // null stays distinct from empty

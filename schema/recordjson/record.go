@@ -6,9 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"maps"
 	"reflect"
-	"slices"
 	"strconv"
 	"strings"
 	"unicode/utf16"
@@ -60,10 +58,13 @@ var ErrNoValue = errors.New(`there is no "value": correct the name, or add "valu
 // Parse parses a value that Splitter has returned. Unknown fields are an error if the record has no
 // value: the value may be in one of them, and a null value deletes its key from a compacted topic.
 func Parse(text []byte) (Record, error) {
+	in := readers.Get().(*reader)
+	defer readers.Put(in)
 	if err := checkEncoding(text); err != nil {
-		return parseBytes(text, err)
+		return parseBytes(in, text, err)
 	}
-	return parseText(text)
+	in.read(text)
+	return record(in)
 }
 
 // checkEncoding returns a textfile.InvalidError if a value is not text.
@@ -72,12 +73,11 @@ func checkEncoding(text []byte) error {
 	return err
 }
 
-func parseText(text []byte) (r Record, err error) {
-	var l line
-	if strictErr := Decode(text, &l); strictErr != nil {
-		if r.Unknown, err = decodeKnown(text, &l, strictErr); err != nil {
-			return r, err
-		}
+// record converts the line that was just read.
+func record(in *reader) (r Record, err error) {
+	l, text := &in.line, in.text
+	if r.Unknown, err = in.verdict(); err != nil {
+		return r, err
 	}
 	if err := l.checkKcat(); err != nil {
 		return r, err
@@ -87,7 +87,7 @@ func parseText(text []byte) (r Record, err error) {
 	}
 	switch {
 	case l.hasValue():
-	case reflect.ValueOf(l).IsZero() && r.Unknown != "":
+	case reflect.ValueOf(l).Elem().IsZero() && r.Unknown != "":
 		return r, fmt.Errorf("%s: %w", r.Unknown, ErrNotRecord)
 	case string(text) == "null" || len(bytes.Trim(text, "{} \t")) == 0:
 		return r, ErrNotRecord
@@ -114,46 +114,15 @@ func parseText(text []byte) (r Record, err error) {
 		}
 	}
 	r.HeadersUnordered = l.HeaderList == nil && bytes.HasPrefix(l.Headers, []byte("{"))
-	r.Headers, err = l.allHeaders()
-	return r, err
+	if err := checkEscapes(l.Headers); err != nil {
+		return r, fmt.Errorf("headers: %w", err)
+	}
+	if in.headersErr != nil {
+		return r, in.headersErr
+	}
+	r.Headers = l.allHeaders(in.headers)
+	return r, nil
 }
-
-// decodeKnown decodes an object that Decode has rejected, if unknown fields are its only problem.
-func decodeKnown(text []byte, l *line, strictErr error) (unknown string, err error) {
-	var fields map[string]json.RawMessage
-	if json.Unmarshal(text, &fields) != nil {
-		return "", strictErr
-	}
-	for name := range fields {
-		if err := rejectedFields[name]; err != nil {
-			return "", err
-		}
-	}
-	*l = line{}
-	if err := json.Unmarshal(text, l); err != nil {
-		return "", explain(err)
-	}
-	var names []string
-	for _, name := range slices.Sorted(maps.Keys(fields)) {
-		if !slices.ContainsFunc(knownFields, func(known string) bool { return strings.EqualFold(known, name) }) {
-			names = append(names, strconv.Quote(name))
-		}
-	}
-	switch len(names) {
-	case 0: // a field of a header
-		return strictErr.Error(), nil
-	case 1:
-		return "unknown field " + names[0], nil
-	}
-	return "unknown fields " + strings.Join(names, ", "), nil
-}
-
-var knownFields = func() (names []string) {
-	for field := range reflect.TypeFor[line]().Fields() {
-		names = append(names, field.Tag.Get("json"))
-	}
-	return names
-}()
 
 // Decode decodes one JSON object into a struct. Unknown fields are an error. Errors name no Go
 // types.
@@ -163,7 +132,12 @@ func Decode(text []byte, to any) error {
 	if err := d.Decode(to); err != nil {
 		return explain(err)
 	}
-	if len(bytes.TrimSpace(text[d.InputOffset():])) > 0 {
+	return checkEnd(text[d.InputOffset():])
+}
+
+// checkEnd rejects anything but white space after a line's value.
+func checkEnd(rest []byte) error {
+	if len(bytes.TrimSpace(rest)) > 0 {
 		return errors.New("there is more than one JSON object on this line")
 	}
 	return nil
@@ -173,15 +147,25 @@ func explain(err error) error {
 	mistyped, ok := errors.AsType[*json.UnmarshalTypeError](err)
 	switch {
 	case ok && mistyped.Type == reflect.TypeFor[[]byte]():
-		return fmt.Errorf("%s: want a string in Base64", mistyped.Field)
+		return errNotBase64(mistyped.Field)
 	case ok && mistyped.Field != "":
-		return fmt.Errorf("%s: want %s, not a JSON %s", mistyped.Field, jsonKind(mistyped.Type.Kind()), mistyped.Value)
+		return errMistyped(mistyped.Field, jsonKind(mistyped.Type.Kind()), mistyped.Value)
 	case ok:
-		return fmt.Errorf("want a JSON object on each line, not a JSON %s", mistyped.Value)
+		return errNotObject(mistyped.Value)
 	case errors.Is(err, io.ErrUnexpectedEOF):
 		return errors.New("the JSON object does not end on this line")
 	}
 	return errors.New(strings.TrimPrefix(err.Error(), "json: "))
+}
+
+func errMistyped(field, want, got string) error {
+	return fmt.Errorf("%s: want %s, not a JSON %s", field, want, got)
+}
+
+func errNotBase64(field string) error { return fmt.Errorf("%s: want a string in Base64", field) }
+
+func errNotObject(got string) error {
+	return fmt.Errorf("want a JSON object on each line, not a JSON %s", got)
 }
 
 func jsonKind(kind reflect.Kind) string {
@@ -206,6 +190,9 @@ func CheckText(text []byte) error {
 
 // checkEscapes rejects half a surrogate pair in valid JSON, which encoding/json turns into U+FFFD.
 func checkEscapes(text []byte) error {
+	if !bytes.Contains(text, []byte(`\u`)) {
+		return nil
+	}
 	escape := func(at int) rune {
 		if at+6 > len(text) || text[at] != '\\' || text[at+1] != 'u' {
 			return 0
