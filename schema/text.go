@@ -10,17 +10,20 @@ import (
 func AppendQuoted(out []byte, s string) []byte {
 	const hex = "0123456789ABCDEF"
 	out = append(out, '"')
+	copied := 0
 	for i := range len(s) {
 		c := s[i]
+		if c >= ' ' && c != '"' && c != '\\' {
+			continue
+		}
+		out, copied = append(out, s[copied:i]...), i+1
 		if short := strings.IndexByte("\b\t\n\f\r\"\\", c); short >= 0 {
 			out = append(out, '\\', `btnfr"\`[short])
-		} else if c < ' ' {
-			out = append(out, '\\', 'u', '0', '0', hex[c>>4], hex[c&15])
 		} else {
-			out = append(out, c)
+			out = append(out, '\\', 'u', '0', '0', hex[c>>4], hex[c&15])
 		}
 	}
-	return append(out, '"')
+	return append(append(out, s[copied:]...), '"')
 }
 
 // CompareText compares strings as Java does, by their code in UTF-16.

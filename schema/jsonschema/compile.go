@@ -212,8 +212,8 @@ func (t *translator) addValues(r *rule) {
 
 // constant returns v as the library compares it. It returns nil if v has a number that is too costly to compare.
 func (t *translator) constant(r *rule, v *value) any {
-	c, _, err := readRecord(v.appendTo(nil))
-	if err != nil {
+	c, err := readRecord(v.appendTo(nil))
+	if err != nil || new(size).add(c, 0) != nil {
 		t.leaveUnchecked(r)
 		return nil
 	}

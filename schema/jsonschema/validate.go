@@ -57,8 +57,17 @@ func NewValidator(text string, imports []schema.Import) (*Validator, error) {
 
 // Validate returns why a JSON text does not match the schema, or nil.
 func (v *Validator) Validate(record []byte) error {
-	parsed, size, err := readRecord(record)
+	parsed, err := readRecord(record)
 	if err != nil {
+		return err
+	}
+	return v.ValidateParsed(parsed)
+}
+
+// ValidateParsed is Validate for a value as encoding/json decodes it, with json.Number for all numbers.
+func (v *Validator) ValidateParsed(parsed any) error {
+	var size size
+	if err := size.add(parsed, 0); err != nil {
 		return err
 	}
 	steps := baseSteps + size.values*min(v.schemas, stepsPerValue)
@@ -83,17 +92,16 @@ func (v *Validator) Validate(record []byte) error {
 type size struct{ values, levels int }
 
 // readRecord parses JSON, and keeps all digits of numbers.
-func readRecord(text []byte) (parsed any, s size, err error) {
+func readRecord(text []byte) (parsed any, err error) {
 	in := json.NewDecoder(bytes.NewReader(text))
 	in.UseNumber()
 	if err := in.Decode(&parsed); err != nil {
-		return nil, s, fmt.Errorf("the value is not valid JSON: %w", err)
+		return nil, fmt.Errorf("the value is not valid JSON: %w", err)
 	}
 	if _, err := in.Token(); !errors.Is(err, io.EOF) {
-		return nil, s, errors.New("the value is not valid JSON: there is more than one value")
+		return nil, errors.New("the value is not valid JSON: there is more than one value")
 	}
-	err = s.add(parsed, 0)
-	return parsed, s, err
+	return parsed, nil
 }
 
 // add counts v, and rejects a number that is too costly to compare.

@@ -53,7 +53,7 @@ func (a avroFormat) write(base *writer, v, shown *node, original []byte) ([]byte
 	if shown != nil {
 		old.Extent = avroReader.Locate(a.root, original)
 	}
-	w := &avroWriter{writer: base, out: []byte{}}
+	w := &avroWriter{writer: base, out: make([]byte, 0, len(v.source)/2)}
 	if w.writeValue(a.root, v, old); !w.canContinue(w.out) {
 		return nil, w.err
 	}
@@ -173,7 +173,7 @@ func (w *avroWriter) writeDefault(f *avro.Field) {
 		w.check(errors.New("it is missing, and the schema has no default for it"))
 		return
 	}
-	v, err := parseJSON([]byte(f.Default().String()), nil)
+	v, err := new(parser).parse([]byte(f.Default().String()))
 	if !w.check(err) {
 		return
 	}

@@ -19,7 +19,13 @@ type jsonFormat struct {
 }
 
 func parseJSONSchema(source string, imports []schema.Import) *Schema {
-	codec := sync.OnceValues(func() (*serde.Codec, error) { return serde.NewCodec(schema.JSONSchema, source, imports) })
+	codec := sync.OnceValues(func() (*serde.Codec, error) {
+		c, err := serde.NewCodec(schema.JSONSchema, source, imports)
+		if err != nil {
+			return nil, fmt.Errorf("the JSON Schema is invalid: %w", err)
+		}
+		return c, nil
+	})
 	return &Schema{types: []*Type{{format: &jsonFormat{source, imports, codec}}}}
 }
 
@@ -44,7 +50,7 @@ func (j *jsonFormat) writeStandard(value []byte) ([]byte, error) {
 	const prefixSize = 5
 	codec, err := j.codec()
 	if err != nil {
-		return nil, fmt.Errorf("the JSON Schema is invalid: %w", err)
+		return nil, err
 	}
 	data, err := codec.Encode(1, value)
 	if err != nil {
@@ -54,9 +60,15 @@ func (j *jsonFormat) writeStandard(value []byte) ([]byte, error) {
 }
 
 func (j *jsonFormat) write(_ *writer, v, shown *node, original []byte) ([]byte, error) {
-	compact, err := j.writeStandard([]byte(v.source))
-	if err != nil || shown == nil {
-		return compact, err
+	codec, err := j.codec()
+	if err != nil {
+		return nil, err
+	}
+	if err := codec.ValidateParsed(v.plain()); err != nil {
+		return nil, err
+	}
+	if shown == nil {
+		return j.showStandard([]byte(v.source))
 	}
 	return slices.Concat(original[:shown.at], splice(nil, v, shown), original[shown.at+len(shown.source):]), nil
 }

@@ -7,7 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
+	"sync"
 
 	"weir/internal/net/httpmemory"
 	"weir/schema/recordjson"
@@ -81,6 +81,32 @@ func (v *node) member(name string) *node {
 	return nil
 }
 
+// plain returns v as encoding/json decodes it, with json.Number for all numbers.
+func (v *node) plain() any {
+	switch v.shape {
+	case boolean:
+		return v.text == "true"
+	case number:
+		return json.Number(v.text)
+	case text:
+		return v.text
+	case array:
+		elements := make([]any, len(v.items))
+		for i, item := range v.items {
+			elements[i] = item.plain()
+		}
+		return elements
+	case object:
+		members := make(map[string]any, len(v.items))
+		for _, item := range v.items {
+			members[item.name] = item.plain()
+		}
+		return members
+	default:
+		return nil
+	}
+}
+
 // labeled returns the parts of {"@type": label, "value": value}. value is nil for other nodes.
 func (v *node) labeled() (label string, value *node) {
 	if v == nil || len(v.items) != 2 || v.items[0].name != "@type" || v.items[0].shape != text {
@@ -120,17 +146,17 @@ func (v *node) pairWith(old *node) []int {
 	return pairs
 }
 
-// parseInput is parseJSON for a user's text.
-func parseInput(source []byte, known identities) (*node, error) {
-	v, err := parseJSON(source, known)
+// parseInput is parse for a user's text.
+func (p *parser) parseInput(source []byte) (*node, error) {
+	v, err := p.parse(source)
 	if err != nil {
 		return nil, err
 	}
 	return v, recordjson.CheckText(source)
 }
 
-// parseJSON parses a document. known can be nil.
-func parseJSON(source []byte, known identities) (*node, error) {
+// parse parses a document.
+func (p *parser) parse(source []byte) (*node, error) {
 	const maxMemory, nodeMemory = 256 << 20, 128
 	if len(source) > maxSize {
 		return nil, errLarge
@@ -143,7 +169,7 @@ func parseJSON(source []byte, known identities) (*node, error) {
 		return nil, fmt.Errorf("the value is not valid JSON: %w", err)
 	}
 	limit := httpmemory.Scale(maxMemory) / nodeMemory
-	p := parser{source: string(source), known: known, left: limit}
+	p.source, p.at, p.left = string(source), 0, limit
 	v := p.readValue()
 	if p.left < 0 {
 		return nil, fmt.Errorf("the value has more than %d fields and elements", limit)
@@ -151,12 +177,41 @@ func parseJSON(source []byte, known identities) (*node, error) {
 	return v, nil
 }
 
-// A parser reads JSON that is known to be valid.
+// A parser allocates the nodes of documents, and reads them once they are known to be valid JSON.
 type parser struct {
 	source string
 	at     int
-	known  identities
-	left   int // nodes that may still be allocated
+	known  identities // can be nil
+	left   int        // nodes that may still be allocated
+
+	block []node  // the newest nodes. It never grows, because its elements have pointers to them
+	items []*node // backs the items of nodes
+	open  []*node // the items so far of the unfinished arrays and objects
+}
+
+// maxBlock is the largest number of nodes that are allocated together, or kept for another document.
+const maxBlock = 1 << 10
+
+// parsers has parsers for reuse, because nodes are most of what a write would otherwise allocate.
+var parsers = sync.Pool{New: func() any { return new(parser) }}
+
+// release returns a parser to parsers, which invalidates its nodes.
+func (p *parser) release() {
+	if cap(p.items)+cap(p.open) <= 4*maxBlock {
+		clear(p.block) // these three refer to the source, which can be large
+		clear(p.items)
+		clear(p.open[:cap(p.open)])
+		*p = parser{block: p.block[:0], items: p.items[:0], open: p.open[:0]}
+		parsers.Put(p)
+	}
+}
+
+func (p *parser) newNode() *node {
+	if len(p.block) == cap(p.block) {
+		p.block = make([]node, 0, min(2*cap(p.block)+1, maxBlock))
+	}
+	p.block, p.left = p.block[:len(p.block)+1], p.left-1
+	return &p.block[len(p.block)-1]
 }
 
 // peek skips white space and separators.
@@ -168,13 +223,14 @@ func (p *parser) peek() byte {
 }
 
 func (p *parser) readValue() *node {
-	v := &node{shape: shapeOf(p.peek())}
+	v := p.newNode()
+	v.shape = shapeOf(p.peek())
 	v.at = p.at
-	p.left--
 	switch v.shape {
 	case text:
 		v.text = p.readString()
 	case array, object:
+		first := len(p.open)
 		for p.at++; p.peek() != ']' && p.peek() != '}'; {
 			name := ""
 			if v.shape == object {
@@ -185,15 +241,17 @@ func (p *parser) readValue() *node {
 				return nil
 			}
 			item.name = name
-			v.items = append(v.items, item)
+			p.open = append(p.open, item)
 		}
+		start := len(p.items)
+		p.items, p.open = append(p.items, p.open[first:]...), p.open[:first]
+		v.items = slices.Clip(p.items[start:])
 		p.at++
 	default:
-		v.text = p.source[p.at:]
-		if end := strings.IndexAny(v.text, ",]} \t\r\n"); end >= 0 {
-			v.text = v.text[:end]
+		for p.at < len(p.source) && !endsScalar(p.source[p.at]) {
+			p.at++
 		}
-		p.at += len(v.text)
+		v.text = p.source[v.at:p.at]
 	}
 	v.source = p.source[v.at:p.at]
 	if p.known != nil {
@@ -201,6 +259,8 @@ func (p *parser) readValue() *node {
 	}
 	return v
 }
+
+func endsScalar(c byte) bool { return c <= ' ' || c == ',' || c == ']' || c == '}' }
 
 func (p *parser) readString() string {
 	start, hasEscape := p.at, false

@@ -207,9 +207,9 @@ type jsonSampler struct {
 func (j *jsonFormat) sample() []byte {
 	s := jsonSampler{imports: map[string]*node{}}
 	for _, i := range j.imports {
-		s.imports[i.Name], _ = parseJSON([]byte(i.Text), nil) // the sample of an invalid schema is {}
+		s.imports[i.Name], _ = new(parser).parse([]byte(i.Text)) // the sample of an invalid schema is {}
 	}
-	root, _ := parseJSON([]byte(j.source), nil)
+	root, _ := new(parser).parse([]byte(j.source))
 	s.addValue(root, root)
 	return s.out
 }

@@ -140,7 +140,9 @@ func (t *Type) Write(json []byte) (payload []byte, err error) { return t.write(&
 
 func (t *Type) write(w *writer, json []byte) (payload []byte, err error) {
 	defer recoverTo(&err)
-	v, err := parseInput(json, nil)
+	p := parsers.Get().(*parser)
+	defer p.release()
+	v, err := p.parseInput(json)
 	if err != nil {
 		return nil, err
 	}
@@ -157,12 +159,12 @@ func (t *Type) Edit(original, json []byte) (payload []byte, err error) {
 	if _, ok := t.format.(*jsonFormat); ok {
 		text = original // with its line breaks
 	}
-	known := identities{}
-	shown, err := parseJSON(text, known)
+	p := parser{known: identities{}}
+	shown, err := p.parse(text)
 	if err != nil {
 		return nil, err
 	}
-	v, err := parseInput(json, known)
+	v, err := p.parseInput(json)
 	if err != nil {
 		return nil, err
 	}

@@ -16,6 +16,11 @@ func newJSONSchema(text string, imports []schema.Import) (format, error) {
 	return &jsonFormat{validator}, err
 }
 
+// ValidateParsed is [validators.Pool.ValidateParsed]. The codec must be for a JSON Schema.
+func (c *Codec) ValidateParsed(parsed any) error {
+	return c.format.(*jsonFormat).validator.ValidateParsed(parsed)
+}
+
 func (j *jsonFormat) encode(out, _, value []byte) ([]byte, error) {
 	if err := j.validator.Validate(value); err != nil {
 		return nil, err

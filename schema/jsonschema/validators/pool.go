@@ -34,3 +34,10 @@ func (p *Pool) Validate(record []byte) error {
 	defer p.idle.Put(v)
 	return v.Validate(record)
 }
+
+// ValidateParsed is [jsonschema.Validator.ValidateParsed].
+func (p *Pool) ValidateParsed(parsed any) error {
+	v := p.idle.Get().(*jsonschema.Validator)
+	defer p.idle.Put(v)
+	return v.ValidateParsed(parsed)
+}
