@@ -1,7 +1,9 @@
 package client
 
 import (
+	"cmp"
 	"context"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -72,32 +74,59 @@ func assigned(partitions []TopicPartition) string {
 // DescribeGroup describes a consumer group of either protocol. If the group does not exist, it
 // returns the error of the newer protocol, as in Kafka.
 func (c *Client) DescribeGroup(ctx context.Context, id string) (*GroupDescription, error) {
+	groups, err := c.DescribeGroups(ctx, []string{id})
+	return groups[id], err
+}
+
+// DescribeGroups is DescribeGroup for several groups, by id. They share their requests, and it fails
+// if one of them does.
+func (c *Client) DescribeGroups(ctx context.Context, ids []string) (map[string]*GroupDescription, error) {
+	groups, failures := map[string]*GroupDescription{}, map[string]error{}
 	req := kmsg.NewPtrConsumerGroupDescribeRequest()
-	req.Groups = []string{id}
+	req.Groups = ids
 	answer, err := c.CallCoordinator(ctx, "describeConsumerGroups", req, func(r kmsg.Response) int16 {
-		if groups := r.(*kmsg.ConsumerGroupDescribeResponse).Groups; len(groups) > 0 {
-			return groups[0].ErrorCode
+		for _, g := range r.(*kmsg.ConsumerGroupDescribeResponse).Groups {
+			if moved(protocol.Code(g.ErrorCode)) {
+				return g.ErrorCode
+			}
 		}
 		return 0
 	})
 	if err == nil {
 		for _, g := range answer.(*kmsg.ConsumerGroupDescribeResponse).Groups {
-			if err = Failure(g.ErrorCode, g.ErrorMessage); err == nil {
-				return c.withCoordinator(ctx, consumerGroup(&g))
+			if failures[g.Group] = Failure(g.ErrorCode, g.ErrorMessage); g.ErrorCode == 0 {
+				groups[g.Group] = consumerGroup(&g)
 			}
 		}
 	}
-	if !Is(err, protocol.GroupIDNotFound) && !Is(err, protocol.UnsupportedVersion) {
+	var classic []string
+	for _, id := range ids {
+		switch err := cmp.Or(err, failures[id]); {
+		case groups[id] != nil:
+		case err == nil || Is(err, protocol.GroupIDNotFound) || Is(err, protocol.UnsupportedVersion):
+			classic = append(classic, id)
+		default:
+			return nil, err
+		}
+	}
+	described, err := c.describeClassic(ctx, classic)
+	if err != nil {
 		return nil, err
 	}
-	group, old := c.describeClassic(ctx, id)
-	if Is(old, protocol.GroupIDNotFound) && Is(err, protocol.GroupIDNotFound) {
+	for _, id := range classic {
+		err := classicFailure(described[id])
+		if Is(err, protocol.GroupIDNotFound) && Is(failures[id], protocol.GroupIDNotFound) {
+			return nil, failures[id]
+		}
+		if err != nil {
+			return nil, err
+		}
+		groups[id] = classicGroup(described[id])
+	}
+	if err := c.addCoordinators(ctx, groups); err != nil {
 		return nil, err
 	}
-	if old != nil {
-		return nil, old
-	}
-	return c.withCoordinator(ctx, group)
+	return groups, nil
 }
 
 func consumerGroup(group *kmsg.ConsumerGroupDescribeResponseGroup) *GroupDescription {
@@ -129,31 +158,43 @@ func consumerGroup(group *kmsg.ConsumerGroupDescribeResponseGroup) *GroupDescrip
 	return d
 }
 
-func (c *Client) describeClassic(ctx context.Context, id string) (*GroupDescription, error) {
+// describeClassic returns the responses for groups of the classic protocol, by id.
+func (c *Client) describeClassic(ctx context.Context, ids []string) (map[string]*kmsg.DescribeGroupsResponseGroup, error) {
+	if len(ids) == 0 {
+		return nil, nil
+	}
 	req := kmsg.NewPtrDescribeGroupsRequest()
-	req.Groups = []string{id}
-	answer, err := c.CallCoordinator(ctx, "describeConsumerGroups", req, func(response kmsg.Response) int16 {
-		if groups := response.(*kmsg.DescribeGroupsResponse).Groups; len(groups) > 0 {
-			return groups[0].ErrorCode
+	req.Groups = ids
+	answer, err := c.CallCoordinator(ctx, "describeConsumerGroups", req, func(r kmsg.Response) int16 {
+		for _, g := range r.(*kmsg.DescribeGroupsResponse).Groups {
+			if moved(protocol.Code(g.ErrorCode)) {
+				return g.ErrorCode
+			}
 		}
 		return 0
 	})
 	if err != nil {
 		return nil, err
 	}
-	groups := answer.(*kmsg.DescribeGroupsResponse).Groups
-	if len(groups) == 0 {
-		return nil, Failure(int16(protocol.GroupIDNotFound), nil)
+	byID := map[string]*kmsg.DescribeGroupsResponseGroup{}
+	for _, g := range answer.(*kmsg.DescribeGroupsResponse).Groups {
+		byID[g.Group] = &g
 	}
-	g := &groups[0]
-	if err := Failure(g.ErrorCode, g.ErrorMessage); err != nil {
-		return nil, err
-	}
-	if g.ProtocolType != "" && g.ProtocolType != "consumer" {
-		return nil, &Exception{Class: illegalArgument, Message: "GroupId " + id + " is not a consumer group (" +
+	return byID, nil
+}
+
+// classicFailure returns why a response does not describe a consumer group. g can be nil.
+func classicFailure(g *kmsg.DescribeGroupsResponseGroup) error {
+	switch {
+	case g == nil:
+		return Failure(int16(protocol.GroupIDNotFound), nil)
+	case g.ErrorCode != 0:
+		return Failure(g.ErrorCode, g.ErrorMessage)
+	case g.ProtocolType != "" && g.ProtocolType != "consumer":
+		return &Exception{Class: illegalArgument, Message: "GroupId " + g.Group + " is not a consumer group (" +
 			g.ProtocolType + ")."}
 	}
-	return classicGroup(g), nil
+	return nil
 }
 
 // classicGroup converts a group. Only the assignments of consumers are partitions.
@@ -184,19 +225,26 @@ func classicGroup(g *kmsg.DescribeGroupsResponseGroup) *GroupDescription {
 
 // withCoordinator adds the broker that coordinates the group.
 func (c *Client) withCoordinator(ctx context.Context, g *GroupDescription) (*GroupDescription, error) {
-	req := kmsg.NewPtrFindCoordinatorRequest()
-	req.CoordinatorKey = g.ID
-	req.CoordinatorKeys = []string{g.ID}
-	answer, err := c.Call(ctx, "findCoordinator", req)
-	if err != nil {
+	if err := c.addCoordinators(ctx, map[string]*GroupDescription{g.ID: g}); err != nil {
 		return nil, err
 	}
-	resp := answer.(*kmsg.FindCoordinatorResponse)
-	g.Coordinator = Node{ID: resp.NodeID, Host: resp.Host, Port: resp.Port}
-	for _, k := range resp.Coordinators {
-		g.Coordinator = Node{ID: k.NodeID, Host: k.Host, Port: k.Port}
-	}
 	return g, nil
+}
+
+// addCoordinators adds the brokers that coordinate the groups.
+func (c *Client) addCoordinators(ctx context.Context, groups map[string]*GroupDescription) error {
+	req := kmsg.NewPtrFindCoordinatorRequest()
+	req.CoordinatorKeys = slices.Collect(maps.Keys(groups)) // kgo converts the list for old brokers
+	answer, err := c.Call(ctx, "findCoordinator", req)
+	if err != nil {
+		return err
+	}
+	for _, k := range answer.(*kmsg.FindCoordinatorResponse).Coordinators {
+		if g := groups[k.Key]; g != nil {
+			g.Coordinator = Node{ID: k.NodeID, Host: k.Host, Port: k.Port}
+		}
+	}
+	return nil
 }
 
 // SortPartitions sorts by topic and partition.

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/protocol"
@@ -14,21 +15,33 @@ import (
 
 // Committed returns the committed offsets of a group.
 func (c *Client) Committed(ctx context.Context, group string) (map[TopicPartition]Offset, error) {
-	var all kadm.OffsetResponses
+	all, err := c.CommittedByGroup(ctx, []string{group})
+	return all[group], err
+}
+
+// CommittedByGroup is Committed for several groups. They share their requests, and it fails if one of
+// them does.
+func (c *Client) CommittedByGroup(ctx context.Context, groups []string) (map[string]map[TopicPartition]Offset, error) {
+	all := map[string]map[TopicPartition]Offset{}
 	err := c.callAdmin(ctx, "listConsumerGroupOffsets", func(ctx context.Context, admin *kadm.Client) (err error) {
-		all, err = admin.FetchOffsets(ctx, group)
+		fetched := admin.FetchManyOffsets(ctx, groups...)
+		for _, group := range groups {
+			offsets := map[TopicPartition]Offset{}
+			all[group], err = offsets, cmp.Or(err, fetched[group].Err)
+			fetched[group].Fetched.Each(func(o kadm.OffsetResponse) {
+				if o.Err == nil && o.At >= 0 {
+					offsets[TopicPartition{o.Topic, o.Partition}] = Offset{o.At, o.LeaderEpoch, nil}
+				} else if errors.Is(o.Err, kerr.TopicAuthorizationFailed) {
+					err = cmp.Or(err, o.Err)
+				}
+			})
+		}
 		return err
 	})
 	if err != nil {
 		return nil, err
 	}
-	out := map[TopicPartition]Offset{}
-	all.Each(func(o kadm.OffsetResponse) {
-		if o.Err == nil && o.At >= 0 {
-			out[TopicPartition{o.Topic, o.Partition}] = Offset{o.At, o.LeaderEpoch, nil}
-		}
-	})
-	return out, nil
+	return all, nil
 }
 
 // Commit commits offsets for a group without members.

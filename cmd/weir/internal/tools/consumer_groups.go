@@ -241,8 +241,10 @@ func (t *groupTool) deleteGroups(ctx context.Context) error {
 // unique returns the strings without repetitions, in their order.
 func unique(all []string) []string {
 	var out []string
+	seen := map[string]bool{}
 	for _, s := range all {
-		if !slices.Contains(out, s) {
+		if !seen[s] {
+			seen[s] = true
 			out = append(out, s)
 		}
 	}

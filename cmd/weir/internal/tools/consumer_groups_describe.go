@@ -1,8 +1,10 @@
 package tools
 
 import (
+	"bufio"
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -18,13 +20,16 @@ func (t *groupTool) describeGroups(ctx context.Context) error {
 	}
 	ids = unique(ids)
 	slices.Sort(ids)
-	var groups []*client.GroupDescription
-	for _, id := range ids {
-		g, err := t.kafka.DescribeGroup(ctx, id)
-		if err != nil {
-			return client.Execution(err)
+	groups, err := inBatches(ids, func(ids []string) ([]*client.GroupDescription, error) {
+		byID, err := t.kafka.DescribeGroups(ctx, ids)
+		groups := make([]*client.GroupDescription, len(ids))
+		for i, id := range ids {
+			groups[i] = byID[id]
 		}
-		groups = append(groups, g)
+		return groups, err
+	})
+	if err != nil {
+		return client.Execution(err)
 	}
 	if t.members.Given() {
 		for _, g := range groups {
@@ -38,16 +43,37 @@ func (t *groupTool) describeGroups(ctx context.Context) error {
 		}
 		return nil
 	}
-	rows := make([][]offsetRow, len(groups))
-	for i, g := range groups {
-		if rows[i], err = t.offsetRows(ctx, g); err != nil {
-			return err
-		}
+	rows, err := inBatches(groups, func(groups []*client.GroupDescription) ([][]offsetRow, error) {
+		return t.readOffsets(ctx, groups)
+	})
+	if err != nil {
+		return err
 	}
 	for i, g := range groups {
 		t.printOffsets(g, rows[i])
 	}
 	return nil
+}
+
+// groupBatch is the number of groups that share their requests. It bounds the size of a response.
+const groupBatch = 500
+
+// inBatches returns the result of read for each group. Kafka reports the error of the first group that
+// fails, and a batch does not tell which one that is. So a batch that fails is read again group by group.
+func inBatches[Group, Result any](groups []Group, read func([]Group) ([]Result, error)) ([]Result, error) {
+	var all []Result
+	for size := groupBatch; len(groups) > 0; {
+		batch := groups[:min(size, len(groups))]
+		switch results, err := read(batch); {
+		case err == nil:
+			all, groups = append(all, results...), groups[len(batch):]
+		case len(batch) > 1:
+			size = 1
+		default:
+			return nil, err
+		}
+	}
+	return all, nil
 }
 
 // shown prints a note about the state of a group. It reports whether there is more to print.
@@ -71,29 +97,52 @@ type offsetRow struct {
 	consumer, host, client  string
 }
 
-// offsetRows returns the partitions that are assigned to members, and then the partitions that only
-// have a committed offset.
-func (t *groupTool) offsetRows(ctx context.Context, g *client.GroupDescription) ([]offsetRow, error) {
-	committed, err := t.kafka.Committed(ctx, g.ID)
+// readOffsets returns the rows of each group.
+func (t *groupTool) readOffsets(ctx context.Context, groups []*client.GroupDescription) ([][]offsetRow, error) {
+	ids := make([]string, len(groups))
+	for i, g := range groups {
+		ids[i] = g.ID
+	}
+	committed, err := t.kafka.CommittedByGroup(ctx, ids)
 	if err != nil {
 		return nil, client.Execution(client.Execution(err))
 	}
-	members := slices.Clone(g.Members)
-	slices.SortStableFunc(members, func(a, b client.GroupMember) int { return len(b.Assigned) - len(a.Assigned) })
-	var all, rest []client.TopicPartition
-	for _, m := range members {
-		all = append(all, m.Assigned...)
-	}
-	for p := range committed {
-		if !slices.Contains(all, p) {
-			rest = append(rest, p)
+	owners := make([][]client.GroupMember, len(groups))
+	var partitions []client.TopicPartition
+	for i, g := range groups {
+		owners[i] = partitionOwners(g, committed[g.ID])
+		for _, m := range owners[i] {
+			partitions = append(partitions, m.Assigned...)
 		}
 	}
-	members = append(members, client.GroupMember{ID: "-", Host: "-", ClientID: "-", Assigned: rest})
-	ends, err := t.ends(ctx, append(all, rest...))
+	client.SortPartitions(partitions)
+	ends, err := t.ends(ctx, slices.Compact(partitions))
 	if err != nil {
 		return nil, err
 	}
+	rows := make([][]offsetRow, len(groups))
+	for i, g := range groups {
+		rows[i] = offsetRows(owners[i], committed[g.ID], ends)
+	}
+	return rows, nil
+}
+
+// partitionOwners returns the members in the order of their rows, and then a placeholder with the
+// partitions that only have a committed offset.
+func partitionOwners(g *client.GroupDescription, committed map[client.TopicPartition]client.Offset) []client.GroupMember {
+	members := slices.Clone(g.Members)
+	slices.SortStableFunc(members, func(a, b client.GroupMember) int { return len(b.Assigned) - len(a.Assigned) })
+	rest := maps.Clone(committed)
+	for _, m := range members {
+		for _, p := range m.Assigned {
+			delete(rest, p)
+		}
+	}
+	return append(members, client.GroupMember{ID: "-", Host: "-", ClientID: "-", Assigned: slices.Collect(maps.Keys(rest))})
+}
+
+// offsetRows returns a row for each partition of the members.
+func offsetRows(members []client.GroupMember, committed, ends map[client.TopicPartition]client.Offset) []offsetRow {
 	var rows []offsetRow
 	for _, m := range members {
 		client.SortPartitions(m.Assigned)
@@ -116,7 +165,7 @@ func (t *groupTool) offsetRows(ctx context.Context, g *client.GroupDescription) 
 			rows = append(rows, row)
 		}
 	}
-	return rows, nil
+	return rows
 }
 
 // ends returns the end offsets of the partitions that have a leader.
@@ -177,12 +226,14 @@ func (t *groupTool) printOffsets(g *client.GroupDescription, rows []offsetRow) {
 		topic, consumer, host = max(topic, length(r.partition.Topic)), max(consumer, length(r.consumer)),
 			max(host, length(r.host))
 	}
+	out := bufio.NewWriter(t.Out)
+	defer out.Flush()
 	line := func(name, topicName, partition string, r offsetRow) {
-		fmt.Fprintf(t.Out, "\n%-*s %-*s %-10s ", group, name, topic, topicName, partition)
+		fmt.Fprintf(out, "\n%-*s %-*s %-10s ", group, name, topic, topicName, partition)
 		if t.verbose.Given() {
-			fmt.Fprintf(t.Out, "%-15s ", r.epoch)
+			fmt.Fprintf(out, "%-15s ", r.epoch)
 		}
-		fmt.Fprintf(t.Out, "%-15s %-15s %-15s %-*s %-*s %s", r.offset, r.end, r.lag, consumer, r.consumer, host, r.host,
+		fmt.Fprintf(out, "%-15s %-15s %-15s %-*s %-*s %s", r.offset, r.end, r.lag, consumer, r.consumer, host, r.host,
 			r.client)
 	}
 	line("GROUP", "TOPIC", "PARTITION", offsetRow{epoch: "LEADER-EPOCH", offset: "CURRENT-OFFSET",
@@ -191,7 +242,7 @@ func (t *groupTool) printOffsets(g *client.GroupDescription, rows []offsetRow) {
 	for _, r := range rows {
 		line(g.ID, r.partition.Topic, strconv.Itoa(int(r.partition.Partition)), r)
 	}
-	fmt.Fprintln(t.Out)
+	fmt.Fprintln(out)
 }
 
 func (t *groupTool) printState(g *client.GroupDescription) {
