@@ -33,6 +33,7 @@ type Parser struct {
 	// Warn gets the defaults that a record depends on, at most once for each kind. It can be nil.
 	Warn func(kind, text string)
 
+	lines     recordjson.Parser
 	warned    []string
 	latest    [2]lookup            // by part
 	described map[records.Ref]bool // by checkSchema
@@ -54,24 +55,53 @@ const defaultRetention = 7 * 24 * time.Hour
 const maxTimestamp = math.MaxInt64 / int64(time.Millisecond)
 
 // ParseRecord fills r, whose topic is set, and returns the partition that the line specifies, or nil.
+// After a success, r shares no memory with the text.
 func (p *Parser) ParseRecord(ctx context.Context, text []byte, r *kgo.Record) (partition *int32, err error) {
-	parsed, err := recordjson.Parse(text)
+	parsed, err := p.lines.Parse(text)
 	if err != nil {
 		return nil, err
 	}
-	r.Key, r.Value, r.Headers = parsed.Key.Bytes, parsed.Value.Bytes, nil
+	if err := p.convert(ctx, parsed, r); err != nil {
+		return nil, err
+	}
+	detach(r) // last, because an encoder can return its input
+	return parsed.Partition, nil
+}
+
+// detach copies the bytes of a record, in one allocation.
+func detach(r *kgo.Record) {
+	size := len(r.Key) + len(r.Value)
+	for _, h := range r.Headers {
+		size += len(h.Value)
+	}
+	block := make([]byte, 0, size)
+	move := func(data *[]byte) {
+		if *data != nil {
+			block = append(block, *data...)
+			*data = slices.Clip(block[len(block)-len(*data):])
+		}
+	}
+	move(&r.Key)
+	move(&r.Value)
+	for i := range r.Headers {
+		move(&r.Headers[i].Value)
+	}
+}
+
+func (p *Parser) convert(ctx context.Context, parsed *recordjson.Record, r *kgo.Record) error {
+	r.Key, r.Value, r.Headers = parsed.Key.Bytes, parsed.Value.Bytes, slices.Grow([]kgo.RecordHeader(nil), len(parsed.Headers))
 	if parsed.Unknown != "" && !p.IgnoreUnknownFields {
-		return nil, doubt.New(parsed.Unknown+" would be lost, and may be misspelled",
+		return doubt.New(parsed.Unknown+" would be lost, and may be misspelled",
 			doubt.Choice{To: "write the known fields", Flag: "--ignore-unknown-fields"})
 	}
 	if parsed.HasTime && !p.CurrentTime {
 		if ms := parsed.Timestamp; ms > maxTimestamp || ms < -maxTimestamp {
-			return nil, fmt.Errorf("timestamp %d is not within the years 1678 to 2261: timestamps are milliseconds "+
+			return fmt.Errorf("timestamp %d is not within the years 1678 to 2261: timestamps are milliseconds "+
 				"since 1970", ms)
 		}
 		r.Timestamp = time.UnixMilli(parsed.Timestamp)
 		if err := p.CheckTime(r.Timestamp); err != nil {
-			return nil, err
+			return err
 		}
 	}
 	if parsed.HeadersUnordered {
@@ -81,15 +111,15 @@ func (p *Parser) ParseRecord(ctx context.Context, text []byte, r *kgo.Record) (p
 		r.Headers = append(r.Headers, kgo.RecordHeader(h))
 	}
 	if err := p.encode(ctx, r, records.Key, parsed.Key, parsed.Form); err != nil {
-		return nil, err
+		return err
 	}
 	if parsed.Decoded != nil && !parsed.Value.Encode {
-		return parsed.Partition, p.applyDecoded(ctx, r, &parsed)
+		return p.applyDecoded(ctx, r, parsed)
 	}
 	if parsed.Edited {
-		return nil, errors.New(`the line has both a value to encode and an edited "decoded": remove one`)
+		return errors.New(`the line has both a value to encode and an edited "decoded": remove one`)
 	}
-	return parsed.Partition, p.encode(ctx, r, records.Value, parsed.Value, parsed.Form)
+	return p.encode(ctx, r, records.Value, parsed.Value, parsed.Form)
 }
 
 // CheckTime rejects a timestamp that would make a record disappear. ParseRecord calls it.

@@ -39,12 +39,12 @@ func (l *line) checkKcat() error {
 
 // parseBytes parses a line that is not text, for which it returns notText unless it is kcat's. kcat escapes only
 // ASCII, and copies other bytes. The tokenizer would replace them, so each crosses it as a character of ISO 8859-1.
-func parseBytes(in *reader, text []byte, notText error) (Record, error) {
+func (p *Parser) parseBytes(text []byte, notText error) error {
 	text, _ = charmap.ISO8859_1.NewDecoder().Bytes(text) // every byte is a character
-	if in.read(text); !in.isAlone() || in.mistyped != nil || !in.line.isKcat() {
-		return Record{}, notText
+	if p.in.read(text); !p.in.isAlone() || p.in.mistyped != nil || !p.in.line.isKcat() {
+		return notText
 	}
-	r, err := record(in)
+	r, err := &p.record, p.convert()
 	encoder := charmap.ISO8859_1.NewEncoder()
 	narrow := func(wide []byte) []byte {
 		if len(wide) == 0 { // null stays distinct from empty
@@ -60,5 +60,5 @@ func parseBytes(in *reader, text []byte, notText error) (Record, error) {
 	for i, h := range r.Headers {
 		r.Headers[i] = Header{string(narrow([]byte(h.Key))), narrow(h.Value)}
 	}
-	return r, err
+	return err
 }

@@ -34,14 +34,11 @@ var (
 	errNoHeaderKey = errors.New("headers: a header has no key")
 )
 
-// usualHeaders is the capacity with which a list of headers begins.
-const usualHeaders = 4
-
 // readHeaders reads the field headers. It is an object, a list that alternates between keys and values like
 // kcat's, or a list of objects like rpk's.
 func (r *reader) readHeaders() {
 	start := r.offset()
-	r.headers, r.headersErr = nil, nil
+	r.headers, r.headersErr = r.headers[:0], nil
 	switch {
 	case r.enter('{'):
 		r.readHeaderObject()
@@ -54,16 +51,13 @@ func (r *reader) readHeaders() {
 }
 
 func (r *reader) addHeader(key, value []byte) {
-	if r.headers == nil {
-		r.headers = make([]Header, 0, usualHeaders)
-	}
-	r.headers = append(r.headers, Header{string(key), bytes.Clone(value)})
+	r.headers = append(r.headers, Header{string(key), value})
 }
 
 // readHeaderText returns nil for null. ok is false unless the value is a string or null.
 func (r *reader) readHeaderText() (text []byte, ok bool) {
 	v := r.value()
-	text, _ = unquote(v) // record checks the escapes of all headers
+	text, _ = r.unquote(v) // convert checks the escapes of all headers
 	return text, text != nil || v.Kind() == 'n'
 }
 

@@ -12,7 +12,7 @@ import (
 	"weir/schema/serializer"
 )
 
-// line is a record as JSON, with the fields of all formats. A reader finds them by their tags.
+// line is a record as JSON, with the fields of all formats. reader.readField has a case for each.
 type line struct {
 	Partition *int32          `json:"partition"`
 	Key       json.RawMessage `json:"key"`
@@ -71,7 +71,7 @@ func first(values ...json.RawMessage) json.RawMessage {
 
 // content returns a key or a value. For a JSON string, the bytes are its characters. Other JSON is
 // used as it is written.
-func content(field string, raw json.RawMessage, encodings ...*string) (d Data, err error) {
+func (t *tokens) content(field string, raw json.RawMessage, encodings ...*string) (d Data, err error) {
 	for _, encoded := range encodings {
 		if encoded == nil {
 			continue
@@ -79,7 +79,7 @@ func content(field string, raw json.RawMessage, encodings ...*string) (d Data, e
 		if raw != nil {
 			return d, fmt.Errorf("want either %s or %s_base64", field, field)
 		}
-		if d.Bytes, err = base64.StdEncoding.DecodeString(*encoded); err != nil {
+		if d.Bytes, err = t.decode(base64.StdEncoding.AppendDecode, []byte(*encoded)); err != nil {
 			return d, fmt.Errorf("%s_base64: %w", field, err)
 		}
 		return d, nil
@@ -87,9 +87,9 @@ func content(field string, raw json.RawMessage, encodings ...*string) (d Data, e
 	if raw == nil {
 		return d, nil
 	}
-	if d.JSON = raw.Clone(); raw[0] != '"' {
-		d.Bytes = d.JSON
-	} else if d.Bytes, err = unquote(d.JSON); err != nil {
+	if d.JSON = raw; raw[0] != '"' {
+		d.Bytes = raw
+	} else if d.Bytes, err = t.unquote(raw); err != nil {
 		return d, fmt.Errorf("%s: %w", field, cmp.Or(checkEscapes(raw), err))
 	}
 	return d, nil
@@ -103,12 +103,12 @@ var layouts = []string{
 }
 
 // unixMs returns the time of the record in milliseconds since 1970. ok is false if there is none.
-func (l *line) unixMs() (ms int64, ok bool, err error) {
-	raw := first(l.Timestamp, l.Time, l.TS)
+func (r *reader) unixMs() (ms int64, ok bool, err error) {
+	raw := first(r.line.Timestamp, r.line.Time, r.line.TS)
 	if raw == nil {
 		return 0, false, nil
 	}
-	if text, _ := unquote(raw); text != nil { // no layout has U+FFFD
+	if text, _ := r.unquote(raw); text != nil { // no layout has U+FFFD
 		for _, layout := range layouts {
 			if t, err := time.Parse(layout, string(text)); err == nil {
 				return t.UnixMilli(), true, nil

@@ -11,9 +11,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
-
-	"weir/schema/serializer"
 )
 
 // reader fills a line in one pass over its text, by the rules of encoding/json:
@@ -25,8 +22,7 @@ import (
 // The raw fields of the line are parts of the text.
 type reader struct {
 	tokens
-	line   line
-	fields map[string]any // pointers to the fields of line, by name
+	line line
 	findings
 }
 
@@ -39,18 +35,10 @@ type findings struct {
 	first      error    // for the first such value or unknown field, also in a header
 }
 
-var readers = sync.Pool{New: func() any {
-	r := &reader{fields: map[string]any{}}
-	for field, value := range reflect.ValueOf(&r.line).Elem().Fields() {
-		r.fields[field.Tag.Get("json")] = value.Addr().Interface()
-	}
-	return r
-}}
-
 // read replaces the line and the findings.
 func (r *reader) read(text []byte) {
 	r.reset(text)
-	r.line, r.findings = line{}, findings{}
+	r.line, r.findings = line{}, findings{headers: r.headers[:0]}
 	if !r.enter('{') {
 		if v := r.value(); v.Kind() != 'n' {
 			r.noteMistyped(errNotObject(kindName(v)))
@@ -58,49 +46,88 @@ func (r *reader) read(text []byte) {
 		return
 	}
 	for r.more() {
-		name := r.name()
-		switch to := r.field(name).(type) {
-		case *json.RawMessage:
-			if to == &r.line.Headers {
-				r.readHeaders()
-			} else {
-				*to = r.value()
-			}
-		case *string:
-			readString(r, to)
-		case *serializer.Format:
-			readString(r, to)
-		case **string:
-			*to = r.readOptionalString()
-		case *int32:
-			if n := readInteger[int32](r); n != nil {
-				*to = *n
-			}
-		case **int32:
-			*to = readInteger[int32](r)
-		case **int64:
-			*to = readInteger[int64](r)
-		case *[]listedHeader:
-			readList(r, to, r.readListedHeader)
-		default:
-			r.unknown = append(r.unknown, string(name))
-			r.skipUnknown(name)
-		}
+		r.readField(r.name())
 	}
 }
 
-// field returns a pointer to the field of the line with this name, or nil.
-func (r *reader) field(name []byte) any {
-	if to, ok := r.fields[string(name)]; ok {
-		return to
-	}
-	for known, to := range r.fields {
-		if isName(name, known) {
-			return to
+func (r *reader) readField(name []byte) {
+	switch l := &r.line; string(name) {
+	case "partition":
+		l.Partition = readInteger[int32](r)
+	case "key":
+		l.Key = r.value()
+	case "value":
+		l.Value = r.value()
+	case "headers":
+		r.readHeaders()
+	case "topic":
+		l.Topic = r.readOptionalString()
+	case "offset":
+		l.Offset = readInteger[int64](r)
+	case "time":
+		l.Time = r.value()
+	case "keyBase64":
+		l.KeyBase64 = r.readOptionalString()
+	case "valueBase64":
+		l.ValueBase64 = r.readOptionalString()
+	case "headerList":
+		readList(r, &l.HeaderList, r.readListedHeader)
+	case "keySchema":
+		updateInteger(r, &l.KeySchema)
+	case "valueSchema":
+		updateInteger(r, &l.ValueSchema)
+	case "keySchemaGuid":
+		readString(r, &l.KeySchemaGUID)
+	case "valueSchemaGuid":
+		readString(r, &l.ValueSchemaGUID)
+	case "keyMessage":
+		readString(r, &l.KeyMessage)
+	case "valueMessage":
+		readString(r, &l.ValueMessage)
+	case "keySchemaIn":
+		readString(r, &l.KeySchemaIn)
+	case "valueSchemaIn":
+		readString(r, &l.ValueSchemaIn)
+	case "keyFormat":
+		readString(r, &l.KeyFormat)
+	case "valueFormat":
+		readString(r, &l.ValueFormat)
+	case "form":
+		readString(r, &l.Form)
+	case "decoded":
+		l.Decoded = r.value()
+	case "decodedSum":
+		readString(r, &l.DecodedSum)
+	case "timestamp":
+		l.Timestamp = r.value()
+	case "key_base64":
+		l.KeyUnderscored = r.readOptionalString()
+	case "value_base64":
+		l.ValueUnderscored = r.readOptionalString()
+	case "payload":
+		l.Payload = r.value()
+	case "ts":
+		l.TS = r.value()
+	case "tstype":
+		l.TSType = r.readOptionalString()
+	case "broker":
+		l.Broker = readInteger[int32](r)
+	default:
+		if i := slices.IndexFunc(knownFields, func(known string) bool { return isName(name, known) }); i >= 0 {
+			r.readField([]byte(knownFields[i]))
+			return
 		}
+		r.unknown = append(r.unknown, string(name))
+		r.skipUnknown(name)
 	}
-	return nil
 }
+
+var knownFields = func() (names []string) {
+	for field := range reflect.TypeFor[line]().Fields() {
+		names = append(names, field.Tag.Get("json"))
+	}
+	return names
+}()
 
 func isName(name []byte, known string) bool { return bytes.EqualFold(name, []byte(known)) }
 
@@ -175,7 +202,7 @@ func kindName(v jsontext.Value) string {
 // readString leaves to unchanged, and returns false, unless the value is a string.
 func readString[T ~string](r *reader, to *T) bool {
 	v := r.value()
-	text, _ := unquote(v) // with U+FFFD for an unpaired surrogate
+	text, _ := r.unquote(v) // with U+FFFD for an unpaired surrogate
 	if text == nil {
 		r.reject(v, "a string")
 		return false
@@ -207,6 +234,13 @@ func readInteger[T byte | int32 | int64](r *reader) *T {
 	return new(T(n))
 }
 
+// updateInteger leaves to unchanged for null.
+func updateInteger[T byte | int32](r *reader, to *T) {
+	if n := readInteger[T](r); n != nil {
+		*to = *n
+	}
+}
+
 // readList reads into the elements that an earlier field of this name has left.
 func readList[T any](r *reader, to *[]T, readElement func(*T)) {
 	if !r.enter('[') {
@@ -227,19 +261,15 @@ func readList[T any](r *reader, to *[]T, readElement func(*T)) {
 // readBytes reads a string in Base64, or a list of numbers.
 func (r *reader) readBytes(to *[]byte) {
 	if r.decoder.PeekKind() == '[' {
-		readList(r, to, func(b *byte) {
-			if n := readInteger[byte](r); n != nil {
-				*b = *n
-			}
-		})
+		readList(r, to, func(b *byte) { updateInteger(r, b) })
 		return
 	}
 	v := r.value()
 	if *to = nil; v.Kind() == 'n' {
 		return
 	}
-	text, _ := unquote(v) // U+FFFD is not Base64 either
-	data, err := base64.StdEncoding.AppendDecode([]byte{}, text)
+	text, _ := r.unquote(v) // U+FFFD is not Base64 either
+	data, err := r.decode(base64.StdEncoding.AppendDecode, text)
 	if *to = data; text == nil || err != nil {
 		r.noteMistyped(errNotBase64(r.path()))
 	}

@@ -133,11 +133,11 @@ func compareWithReference(t *testing.T, in *reader, text []byte) {
 
 	headers, err := decodeHeaders(first(want.Headers))
 	if check("the headers' error", fmt.Sprint(in.headersErr), fmt.Sprint(err)); err == nil {
-		check("the headers", in.headers, headers)
+		check("the headers", append([]Header(nil), in.headers...), headers)
 	}
 	var value string
 	if raw := first(want.Value); json.Unmarshal(raw, &value) == nil {
-		d, err := content("value", raw)
+		d, err := in.content("value", raw)
 		if check("the value's validity", err == nil, checkEscapes(raw) == nil); err == nil {
 			check("the value", d.Bytes, []byte(value))
 		}
@@ -145,7 +145,7 @@ func compareWithReference(t *testing.T, in *reader, text []byte) {
 	if raw := first(want.Timestamp, want.Time, want.TS); raw != nil && raw[0] != '"' {
 		var wantMs int64
 		isValid := json.Unmarshal(raw, &wantMs) == nil && wantMs < math.MaxInt64
-		ms, ok, _ := in.line.unixMs()
+		ms, ok, _ := in.unixMs()
 		if check("the timestamp's validity", ok, isValid); ok {
 			check("the timestamp", ms, wantMs)
 		}
@@ -157,7 +157,7 @@ func isRejectedExport(err error) bool {
 }
 
 func TestReaderMatchesEncodingJSON(t *testing.T) {
-	g, in := generator{rand.New(rand.NewPCG(testseed.Get(t), 0))}, readers.Get().(*reader)
+	g, in := generator{rand.New(rand.NewPCG(testseed.Get(t), 0))}, new(reader)
 	for range 20_000 {
 		compareWithReference(t, in, []byte(g.line()))
 	}
@@ -165,10 +165,10 @@ func TestReaderMatchesEncodingJSON(t *testing.T) {
 
 func FuzzReader(f *testing.F) {
 	f.Add([]byte(`{"Key":"k","value":"\n","ts":1,"headers":[{"key":"a"}],"headerList":[{"name":"a","valueBase64":[1]}],"id":1}`))
-	f.Fuzz(func(t *testing.T, text []byte) { compareWithReference(t, readers.Get().(*reader), text) })
+	f.Fuzz(func(t *testing.T, text []byte) { compareWithReference(t, new(reader), text) })
 }
 
-// Callers reuse the text, and the next line reuses the reader.
+// Callers reuse the text.
 func TestRecordOwnsItsMemory(t *testing.T) {
 	for _, line := range []string{
 		`{"topic":"t","partition":1,"key":"k","value":{"a":1},"headers":{"a":"1"},"decoded":[1]}`,
@@ -177,7 +177,6 @@ func TestRecordOwnsItsMemory(t *testing.T) {
 		text := []byte(line)
 		got, err := Parse(text)
 		clear(text)
-		_, _ = Parse([]byte(`{"topic":"u","partition":2,"value":1,"headers":{"b":"3"}}`))
 		before, _ := json.Marshal(got)
 		want, _ := Parse([]byte(line))
 		if after, _ := json.Marshal(want); err != nil || string(before) != string(after) || before == nil {

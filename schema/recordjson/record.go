@@ -16,7 +16,7 @@ import (
 	"weir/schema/serializer"
 )
 
-// Record is a parsed record. It shares no memory with its text.
+// Record is a parsed record.
 type Record struct {
 	Topic      *string
 	Partition  *int32
@@ -57,14 +57,28 @@ var ErrNoValue = errors.New(`there is no "value": correct the name, or add "valu
 
 // Parse parses a value that Splitter has returned. Unknown fields are an error if the record has no
 // value: the value may be in one of them, and a null value deletes its key from a compacted topic.
+//
+// The record shares no memory with the text.
 func Parse(text []byte) (Record, error) {
-	in := readers.Get().(*reader)
-	defer readers.Put(in)
+	r, err := new(Parser).Parse(bytes.Clone(text))
+	return *r, err
+}
+
+// Parser parses many records with few allocations. The zero Parser is ready for use.
+type Parser struct {
+	in     reader
+	record Record
+}
+
+// Parse is like the function Parse, but the record and its slices are valid only until the next call, and only
+// while the text is unchanged.
+func (p *Parser) Parse(text []byte) (*Record, error) {
+	p.record = Record{}
 	if err := checkEncoding(text); err != nil {
-		return parseBytes(in, text, err)
+		return &p.record, p.parseBytes(text, err)
 	}
-	in.read(text)
-	return record(in)
+	p.in.read(text)
+	return &p.record, p.convert()
 }
 
 // checkEncoding returns a textfile.InvalidError if a value is not text.
@@ -73,14 +87,14 @@ func checkEncoding(text []byte) error {
 	return err
 }
 
-// record converts the line that was just read.
-func record(in *reader) (r Record, err error) {
-	l, text := &in.line, in.text
+// convert fills the record from the line that was just read.
+func (p *Parser) convert() (err error) {
+	r, in, l, text := &p.record, &p.in, &p.in.line, p.in.text
 	if r.Unknown, err = in.verdict(); err != nil {
-		return r, err
+		return err
 	}
 	if err := l.checkKcat(); err != nil {
-		return r, err
+		return err
 	}
 	if l.Decoded != nil && !l.hasValue() {
 		r.Unknown = `unknown field "decoded"`
@@ -88,40 +102,40 @@ func record(in *reader) (r Record, err error) {
 	switch {
 	case l.hasValue():
 	case reflect.ValueOf(l).Elem().IsZero() && r.Unknown != "":
-		return r, fmt.Errorf("%s: %w", r.Unknown, ErrNotRecord)
+		return fmt.Errorf("%s: %w", r.Unknown, ErrNotRecord)
 	case string(text) == "null" || len(bytes.Trim(text, "{} \t")) == 0:
-		return r, ErrNotRecord
+		return ErrNotRecord
 	case r.Unknown != "":
-		return r, fmt.Errorf("%s, and %w", r.Unknown, ErrNoValue)
+		return fmt.Errorf("%s, and %w", r.Unknown, ErrNoValue)
 	}
 	r.Topic, r.Partition = l.Topic, l.Partition
-	if r.Key, err = content("key", first(l.Key), l.KeyBase64, l.KeyUnderscored); err != nil {
-		return r, err
+	if r.Key, err = in.content("key", first(l.Key), l.KeyBase64, l.KeyUnderscored); err != nil {
+		return err
 	}
-	r.Value, err = content("value", first(l.Value, l.Payload), l.ValueBase64, l.ValueUnderscored)
+	r.Value, err = in.content("value", first(l.Value, l.Payload), l.ValueBase64, l.ValueUnderscored)
 	if err != nil {
-		return r, err
+		return err
 	}
-	if err := l.addSchemas(&r); err != nil {
-		return r, err
+	if err := l.addSchemas(r); err != nil {
+		return err
 	}
-	if r.Timestamp, r.HasTime, err = l.unixMs(); err != nil {
-		return r, err
+	if r.Timestamp, r.HasTime, err = in.unixMs(); err != nil {
+		return err
 	}
 	if l.HeaderList != nil { // decoded already, so the whole text is checked
 		if err := checkEscapes(text); err != nil {
-			return r, err
+			return err
 		}
 	}
 	r.HeadersUnordered = l.HeaderList == nil && bytes.HasPrefix(l.Headers, []byte("{"))
 	if err := checkEscapes(l.Headers); err != nil {
-		return r, fmt.Errorf("headers: %w", err)
+		return fmt.Errorf("headers: %w", err)
 	}
 	if in.headersErr != nil {
-		return r, in.headersErr
+		return in.headersErr
 	}
 	r.Headers = l.allHeaders(in.headers)
-	return r, nil
+	return nil
 }
 
 // Decode decodes one JSON object into a struct. Unknown fields are an error. Errors name no Go

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"reflect"
 	"slices"
 	"strconv"
 	"strings"
@@ -50,13 +49,6 @@ func decodeKnown(text []byte, l *line, strictErr error) (unknown string, err err
 	}
 	return "unknown fields " + strings.Join(names, ", "), nil
 }
-
-var knownFields = func() (names []string) {
-	for field := range reflect.TypeFor[line]().Fields() {
-		names = append(names, field.Tag.Get("json"))
-	}
-	return names
-}()
 
 func decodeHeaders(raw json.RawMessage) ([]Header, error) {
 	if raw == nil {

@@ -39,7 +39,7 @@ func (l *line) addSchemas(r *Record) error {
 	}
 	r.Value.Verbatim = l.Decoded != nil
 	if l.Decoded != nil && l.DecodedSum != Checksum(l.Decoded) {
-		r.Decoded, r.Edited, r.Forced = l.Decoded.Clone(), l.DecodedSum != "", l.DecodedSum == ForcedSum
+		r.Decoded, r.Edited, r.Forced = l.Decoded, l.DecodedSum != "", l.DecodedSum == ForcedSum
 	}
 	err := r.Value.setSchema("value", Schema{l.ValueSchema, l.ValueSchemaGUID, l.ValueMessage, l.ValueSchemaIn})
 	if l.Form != "" && r.Value.JSON != nil {
