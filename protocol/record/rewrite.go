@@ -69,6 +69,8 @@ func appendCompressed(
 	if err != nil || !done.any {
 		return out, done, err
 	}
+	// The fastest levels of zstd and gzip would save a proxy a third of its CPU time, but enlarge both
+	// encrypted and plain batches, most of all with small values.
 	return b.Codec().Compress(out, plain, DefaultLevel), done, nil
 }
 

@@ -3,7 +3,9 @@ package record
 import (
 	"bytes"
 	"errors"
+	"math/rand/v2"
 	"runtime/debug"
+	"slices"
 	"testing"
 
 	"weir/internal/testkit/testenv"
@@ -56,6 +58,28 @@ func TestAppendRewritten(t *testing.T) {
 		out, err = AppendRewritten([]byte("x"), b, 1<<20, func(*Record) (bool, error) { return false, failure })
 		if err != failure || string(out) != "x" {
 			t.Errorf("%s: %q, %v", codec, out, err)
+		}
+	}
+}
+
+// Encrypted values repeat their wrapped key. The level of a rewrite must remove it as the default does.
+func TestRewrittenCiphertextIsNotEnlarged(t *testing.T) {
+	random := rand.NewChaCha8([32]byte{}) // ciphertext is as incompressible with any seed
+	wrappedKey := make([]byte, 30)
+	_, _ = random.Read(wrappedKey)
+	for _, codec := range []Codec{Gzip, Zstd} {
+		for _, size := range []int{30, 300, 1000} {
+			build := Builder{Codec: codec}
+			for range 200_000 / size {
+				value := append(slices.Clone(wrappedKey), make([]byte, size)...)
+				_, _ = random.Read(value[len(wrappedKey):])
+				build.Add(1, nil, value)
+			}
+			b := build.Bytes()
+			out, err := AppendRewritten(nil, b, 1<<20, func(*Record) (bool, error) { return true, nil })
+			if err != nil || len(out) > len(b)*101/100 {
+				t.Errorf("%s, values of %d bytes: %d bytes become %d, %v", codec, size, len(b), len(out), err)
+			}
 		}
 	}
 }
