@@ -27,9 +27,9 @@ func (g generator) join(open, end string, most int, element func() string) strin
 }
 
 func (g generator) text() string {
-	return g.pick(`""`, `"a"`, `"b"`, `"Köln 😀"`, `"{\"a\":\"\\\/\n\"}"`, `"\u0061\ud83d\ude00"`, `"AMg="`, `"AM\ng="`, `"readable"`,
-		`"header"`, `"long"`, `"json"`, `"12"`, `"2026-01-31T11:00:00.5Z"`, `"2026-01-31 12:00:00\u002b0100"`, `null`, `null`,
-		g.pick(`"\\ud83d"`, `"\ud83d"`, `"\ude00\ud83d\ude00"`))
+	return g.pick(`""`, `"a"`, `"b"`, `"Köln 😀"`, `"{\"a\":\"\\\/\n\"}"`, `"\u0061\ud83d\ude00"`, `"AMg="`, `"AM\ng="`,
+		`"readable"`, `"header"`, `"long"`, `"json"`, `"12"`, `"2026-01-31T11:00:00.5Z"`, `"2026-01-31 12:00:00\u002b0100"`,
+		`null`, `null`, g.pick(`"\\ud83d"`, `"\ud83d"`, `"\ude00\ud83d\ude00"`))
 }
 
 func (g generator) number() string {
