@@ -7,6 +7,7 @@ import (
 	"math"
 	"slices"
 	"strconv"
+	"sync"
 
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/reflect/protoreflect"
@@ -15,7 +16,9 @@ import (
 )
 
 func (p *protoFormat) show(payload []byte) ([]byte, error) {
-	s := protoShower{protoSchema: p.protoSchema, out: make([]byte, 0, 64+2*len(payload))}
+	s := showers.Get().(*protoShower)
+	defer s.release()
+	s.protoSchema, s.out = p.protoSchema, make([]byte, 0, 64+2*len(payload))
 	s.showMessage(p.message, payload, 0)
 	return s.out, s.err
 }
@@ -28,6 +31,23 @@ type protoShower struct {
 	buffers []wires // one for each depth
 	// discarded counts temporary bytes. Each level of nesting can repeat them, so they share the limit of out.
 	discarded int
+}
+
+// showers keeps the buffers of showers for reuse.
+var showers = sync.Pool{New: func() any { return new(protoShower) }}
+
+// release returns a shower to showers, unless its buffers are large.
+func (s *protoShower) release() {
+	const maxKept = 256 // buffers and wires
+	size := 0
+	for _, b := range s.buffers {
+		if size += 1 + cap(b); size > maxKept {
+			return
+		}
+		clear(b[:cap(b)]) // wires refer to the payload
+	}
+	*s = protoShower{buffers: s.buffers}
+	showers.Put(s)
 }
 
 func (s *protoShower) fail(err error) {

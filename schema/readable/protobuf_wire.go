@@ -158,8 +158,7 @@ func (w wire) appendField(out []byte, tag protowire.Number) []byte {
 	if w.raw != nil {
 		return append(out, w.raw...)
 	}
-	const framing = 16 // enough for a tag, and for a number, a length or a group's end
-	out = protowire.AppendTag(slices.Grow(out, framing+len(w.bytes)), tag, w.kind)
+	out = protowire.AppendTag(out, tag, w.kind)
 	if w.kind == protowire.StartGroupType {
 		return protowire.AppendGroup(out, tag, w.bytes)
 	}

@@ -63,10 +63,7 @@ func (w protoWriter) matchFields(m message, v *node) []*node {
 	chosen := make([]string, m.Oneofs().Len())
 	for _, member := range v.items {
 		index := fields.Len()
-		f := fields.ByName(protoreflect.Name(member.name))
-		if f == nil {
-			f = fields.ByJSONName(member.name)
-		}
+		f := cmp.Or(fields.ByName(protoreflect.Name(member.name)), fields.ByJSONName(member.name))
 		switch {
 		case f != nil && member.shape == null && (f.IsList() || f.Message() == nil || f.Message().FullName() != valueName):
 			continue
@@ -102,7 +99,7 @@ func namesOf[D protoreflect.Descriptor](count int, get func(int) D) (names []str
 func (w protoWriter) writeFields(m message, values, shown []*node, old wires) (out []byte) {
 	fields, byField := m.Fields(), slices.Clone(old).sortByField()
 	changed := make([][]byte, len(values))
-	added, size := make([]field, 0, 16), 0
+	var added []field
 	for i, v := range values {
 		switch {
 		case v == nil:
@@ -116,10 +113,9 @@ func (w protoWriter) writeFields(m message, values, shown []*node, old wires) (o
 			w.enter(v.name, 0)
 			changed[i] = w.writeField(fields.Get(i), v, shown[i], byField.of(i))
 			w.leave()
-			added, size = append(added, fields.Get(i)), size+len(changed[i])
+			added = append(added, fields.Get(i))
 		}
 	}
-	out = slices.Grow(out, size)
 	added = slices.DeleteFunc(added, func(f field) bool { return len(byField.of(f.Index())) > 0 })
 	slices.SortFunc(added, func(a, b field) int { return cmp.Compare(a.Number(), b.Number()) })
 	addBefore := func(tag protowire.Number) {
