@@ -323,3 +323,14 @@ func TestSampleOfVariableScale(t *testing.T) {
 		t.Errorf("%s", got)
 	}
 }
+
+// Showing Protobuf reuses its state.
+func TestShowAfterFailure(t *testing.T) {
+	typ := typeOf(t, "int32 a = 1;")
+	if got, err := typ.Show(unhex(t, "08")); err == nil {
+		t.Errorf("a truncated payload is shown as %s", got)
+	}
+	if got, err := typ.Show(unhex(t, "08 01")); err != nil || string(got) != `{"a":1}` {
+		t.Errorf("the next payload is shown as %s, %v", got, err)
+	}
+}
