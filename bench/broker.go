@@ -31,13 +31,14 @@ type broker struct {
 	id              int    // in a cluster
 	namespace, host string // its network namespace and its address there, or empty for loopback
 
-	control  int              // port of Kafka's controller listener
-	secured  *securedListener // the listener for clients, if it is not the one at port
-	settings []string         // settings: key=value
-	cmd      *exec.Cmd
-	exited   chan struct{}
-	pid      int // of the program, which cmd may run in a container
-	limits   limits
+	control   int              // port of Kafka's controller listener
+	secured   *securedListener // the listener for clients, if it is not the one at port
+	settings  []string         // settings: key=value
+	cmd       *exec.Cmd
+	exited    chan struct{}
+	firstLine chan []byte // of its output
+	pid       int         // of the program, which cmd may run in a container
+	limits    limits
 }
 
 // kafkaVersion is the version of Apache Kafka that Weir is compared with.
@@ -164,13 +165,17 @@ func (b *broker) start() error {
 		return err
 	}
 	b.pid = b.cmd.Process.Pid
-	b.exited = make(chan struct{})
-	go func(cmd *exec.Cmd, exited chan struct{}) {
+	b.exited, b.firstLine = make(chan struct{}), make(chan []byte, 1)
+	go func(cmd *exec.Cmd, exited chan struct{}, firstLine chan []byte) {
+		output := bufio.NewReader(out)
+		if line, err := output.ReadBytes('\n'); err == nil {
+			firstLine <- line
+		}
 		// Keep the pipe empty, or the broker would block.
-		_, _ = io.Copy(io.Discard, bufio.NewReader(out))
+		_, _ = io.Copy(io.Discard, output)
 		_ = cmd.Wait() // checkRunning reports an unexpected end
 		close(exited)
-	}(b.cmd, b.exited)
+	}(b.cmd, b.exited, b.firstLine)
 	return nil
 }
 

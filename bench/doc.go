@@ -1,9 +1,9 @@
 // Command bench compares Weir with Apache Kafka on one machine, and writes docs/benchmarks.md.
 //
 // A run at full scale stores the figures of each phase in its own file in bench/results. Any other
-// run only prints its figures. The page has a selection of the figures, as medians, and all its
-// phases must come from one commit and one machine. The flag -report prints all stored figures with
-// their targets.
+// run only prints its figures. The page has a selection of the figures, as medians. The phases of
+// each table must come from one commit and one machine, and the README has only the first table. The
+// flag -report prints all stored figures with their targets.
 //
 // The command is a Go module of its own, because it generates load with franz-go, which the broker
 // does not need.
@@ -35,6 +35,7 @@
 // Start reading at suite.go, which lists the phases. large.go has those for growth. limits.go has the
 // loads for a small container, limited.go sets its limits, and cheapclients.go has their clients.
 // testtime.go measures an application's tests, with the clients in testtime/.
+// interfaces.go measures the commands, services and test packages, with the workers in packages/.
 // network_linux.go measures clusters whose packets links_linux.go delays. bare.go has the server that
 // shows the least cost of a Produce request. bars.go holds the bars, results.go stores results,
 // report.go compares them, and published.go selects those for page.go and chart.go.

@@ -36,16 +36,19 @@ func jsonRows() (all []row) {
 	return all
 }
 
-// orders returns n JSON records of about 450 B, which compress to a third or a quarter.
-func orders(n int) []kmsg.Record {
-	rng := rand.New(rand.NewPCG(1, 1))
+// orderItems makes an order about 450 B.
+const orderItems = 6
+
+// orders returns n JSON records with up to maxItems items, which compress to a third or a quarter.
+func orders(n int, seed uint64, maxItems int) []kmsg.Record {
+	rng := rand.New(rand.NewPCG(seed, 1))
 	word := func() []byte { return payload[8*rng.IntN(400):][:8] }
 	records := make([]kmsg.Record, n)
 	for i := range records {
 		v := fmt.Appendf(nil, `{"order_id":"%016x%016x","created_at":"2026-11-03T10:%02d:%02d.%03dZ","status":%q,`+
 			`"customer":{"id":%d,"email":"%s@example.com","city":"%s"},"items":[`, rng.Uint64(), rng.Uint64(),
 			i/60%60, i%60, rng.IntN(1000), []string{"PLACED", "PAID", "SHIPPED"}[rng.IntN(3)], rng.IntN(1e6), word(), word())
-		for range 1 + rng.IntN(6) {
+		for range 1 + rng.IntN(maxItems) {
 			v = fmt.Appendf(v, `{"sku":"SKU-%05d","name":"%s %s","quantity":%d,"price":%.2f},`,
 				rng.IntN(5000), word(), word(), 1+rng.IntN(4), 200*rng.Float64())
 		}
@@ -64,7 +67,7 @@ func (s *suite) compressedJSON() error {
 			if err != nil {
 				return err
 			}
-			l := backlog{c.name, partitions, s.count(2500), encodeBatch(time.Now(), orders(perBatch), compressor)}
+			l := backlog{c.name, partitions, s.count(2500), encodeBatch(time.Now(), orders(perBatch, 1, orderItems), compressor)}
 			frame := formatProduce(l.topic, partitions, l.batch)
 			for _, b := range brokers {
 				if err := errors.Join(l.create(b), s.warmUp(b, frame)); err != nil {

@@ -18,6 +18,9 @@ func main() {
 	if len(os.Args) > 1 && os.Args[1] == "network" {
 		do = func() error { return measureNetwork(os.Args[2:]) }
 	}
+	if len(os.Args) > 1 && os.Args[1] == interfacesPhase {
+		do = func() error { return measureInterfaces(os.Args[2:]) }
+	}
 	if err := do(); err != nil {
 		fmt.Fprintln(os.Stderr, "bench:", err)
 		os.Exit(1)
@@ -26,6 +29,7 @@ func main() {
 
 var (
 	resultsFolder = filepath.Join("bench", "results")
+	dataFolder    = filepath.Join("bin", "bench-data")
 	reasonsFile   = filepath.Join("bench", "misses.txt")
 	pageFile      = filepath.Join("docs", "benchmarks.md")
 	chartFile     = filepath.Join("docs", "benchmarks.svg")
@@ -43,8 +47,7 @@ func measure() error {
 		"kept if it is 1")
 	only := flag.String("only", "^("+strings.Join(publishedPhases(), "|")+")$",
 		"run only the phases that match this regular expression: "+strings.Join(known, ", "))
-	dir := flag.String("dir", filepath.Join("bin", "bench-data"),
-		"directory for the brokers' data; needs 30 GiB")
+	dir := flag.String("dir", dataFolder, "directory for the brokers' data; needs 30 GiB")
 	page := flag.Bool("page", false,
 		"measure nothing, only write "+pageFile+" from "+resultsFolder)
 	report := flag.Bool("report", false,

@@ -57,7 +57,7 @@ tiered storage (commit ac8ec45). The disk matters for two reasons, whose profile
 
 * Unless this list says otherwise, the figures are of %s
 * Brokers and clients share the machine, so the figures say nothing about real networks or large servers. Compare the
-  ratios: absolute figures vary on a virtual machine. The client is franz-go, except for the time of a test, Kafka's perf tools,
+  ratios: absolute figures vary on a virtual machine. The client is franz-go, except for the time of a test, the interfaces, Kafka's perf tools,
   and backlogs, JSON and ` + "`flush.messages=1`" + `, which use a minimal client of the benchmark.
 * Kafka has a 1 GiB heap and its standard JVM options, and deletes files after one second. Unless a row says otherwise,
   both brokers use their default configs and acknowledge records without fsync, but groups do not wait:
@@ -95,11 +95,6 @@ func publishedFiles(root string) (map[string]string, error) {
 	if err != nil {
 		return nil, err
 	}
-	testRow, err := tests.row()
-	if err != nil {
-		return nil, err
-	}
-	first = append(first, testRow)
 	page, err := formatPage(all, o, first, tests)
 	if err != nil {
 		return nil, err
@@ -125,7 +120,13 @@ func formatPage(all []outcome, head outcome, first []measured, tests testTimes) 
 	fmt.Fprintf(&page, pageHead, head.Kafka, formatTable(first))
 	notAhead := listNotAhead(first)
 	page.WriteString(tests.section())
-	origins := fmt.Sprintf("%s.\n  * The time of a test, also in the first table: %s.", head.origin(), tests.origin())
+	interfaces, err := findInterfaces(all)
+	if err != nil {
+		return "", err
+	}
+	page.WriteString(interfacesHead + formatInterfaces(scenes(), interfaces) + interfacesMethod)
+	origins := fmt.Sprintf("%s.\n  * The time of a test: %s.\n  * Interfaces: %s.", head.origin(),
+		tests.originBeside(head), interfaces.originBeside(head))
 	for _, s := range sections {
 		o, err := s.mergePhases(all)
 		if err != nil {

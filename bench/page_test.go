@@ -3,6 +3,7 @@ package main
 import (
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 )
@@ -94,5 +95,33 @@ func TestStoredResultsAreRead(t *testing.T) {
 		if name := "bench/results/" + file.Name(); !isPhase[file.Name()] && !strings.Contains(manual.String(), name) {
 			t.Errorf("neither the benchmarks nor the manual read %s: remove it", name)
 		}
+	}
+}
+
+// The README's figures are from one commit and one machine: it has the rows of the first table, whose
+// phases mergePhases compares, and its text adds no measurement.
+func TestReadmeHasOneOrigin(t *testing.T) {
+	all, err := readResults("results")
+	if err != nil {
+		t.Fatal(err)
+	}
+	o, err := headline.mergePhases(all)
+	if err != nil {
+		t.Fatal(err)
+	}
+	rows, err := o.measure(headline.rows)
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, text, _ := strings.Cut(read(filepath.Join("..", readmeFile)), "\n## Performance\n")
+	text, _, _ = strings.Cut(text, "\n## ")
+	before, after, found := strings.Cut(text, formatTable(rows)+"\n")
+	if !found {
+		t.Fatalf("the section Performance lacks the table of commit %s, or has more rows:\n%s", o.Commit, text)
+	}
+	const segmentSize = "segment of 64 MiB" // a constant of the broker
+	prose := strings.Replace(before+after, segmentSize, "", 1)
+	if figure := regexp.MustCompile(`\d+|\b(twice|half|times)\b`).FindString(prose); figure != "" {
+		t.Errorf("the section Performance has the figure %q outside its table: link to %s instead", figure, pageFile)
 	}
 }

@@ -19,7 +19,7 @@ type section struct {
 
 // publishedPhases returns the phases whose figures are on the page.
 func publishedPhases() []string {
-	all := append(slices.Clone(headline.phases), testTimePhase)
+	all := append(slices.Clone(headline.phases), testTimePhase, interfacesPhase)
 	for _, s := range sections {
 		all = append(all, s.phases...)
 	}

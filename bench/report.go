@@ -39,6 +39,9 @@ func formatReport(all []outcome, why map[string]string) []byte {
 	if tests, err := findTestTimes(all); err == nil {
 		out.WriteString(tests.section())
 	}
+	if o, err := findInterfaces(all); err == nil {
+		fmt.Fprintf(out, "\n## Interfaces\n\n%s", formatInterfaces(scenes(), o))
+	}
 	writePhases(out, all)
 	return out.Bytes()
 }

@@ -41,7 +41,7 @@ func resultFile(folder, phase string) string { return filepath.Join(folder, phas
 
 // store writes the phase to its file, without the values that no figure uses.
 func (o outcome) store(folder string) error {
-	if o.Phase != testTimePhase { // its misses name any of its steps
+	if o.Phase != testTimePhase && o.Phase != interfacesPhase { // these have their own tables
 		o.Works = usedValues(o.Works)
 	}
 	text, err := json.MarshalIndent(o, "", " ")

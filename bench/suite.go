@@ -53,6 +53,7 @@ var phases = []phase{
 	{"tls", (*suite).encrypted},
 	{"start", (*suite).startEmpty},
 	{testTimePhase, (*suite).testTime},
+	{interfacesPhase, (*suite).interfaces},
 	{"partitions", (*suite).manyPartitions},
 	{"groups", (*suite).groups},
 	{"connections", (*suite).manyConnections},

@@ -133,26 +133,6 @@ func (o testTimes) misses() (all []testMiss) {
 	return all
 }
 
-// row returns the row for the first table: the mean of case A over the clients, in each run.
-func (o testTimes) row() (measured, error) {
-	m := measured{row: row{label: "A round-trip test, mean of ten clients", unit: "ms"}}
-	for broker, into := range map[string]*sample{"kafka": &m.kafka, "weir": &m.weir} {
-		means := make([]float64, testTimeRuns)
-		for _, client := range testClients {
-			runs := testRuns(o.Works[testCases[0].work(client)][broker])
-			if len(runs) != len(means) || runs.fails() {
-				return m, fmt.Errorf("case A of %s has failed or is missing on %s: run bench/run -only %s",
-					client.name, broker, testTimePhase)
-			}
-			for i, r := range runs {
-				means[i] += r[testTotal] / float64(len(testClients))
-			}
-		}
-		*into = newSample(means)
-	}
-	return m, nil
-}
-
 const testTimeHead = `
 ## The time of a test
 
@@ -162,7 +142,6 @@ Once its broker runs, an application's test mostly waits for timers. These tests
 The table has seconds for **Kafka / [kfake](https://pkg.go.dev/github.com/twmb/franz-go/pkg/kfake) / Weir / Weir with
 quick client configs**. Weir runs with ` + "`--ephemeral`" + `. The first three have default client configs, and the last has
 those that the [test packages](test-your-application.md) offer. Clients that end in 848 use KIP-848 groups.
-The round-trip test of the first table is case A with default client configs; kafka-go accounts for most of Kafka's mean.
 
 `
 

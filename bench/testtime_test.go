@@ -48,7 +48,4 @@ func TestMissesOfTestTimes(t *testing.T) {
 			t.Errorf("the section does not contain %q:\n%s", want, got)
 		}
 	}
-	if _, err := tests.row(); err == nil {
-		t.Error("the first table got a mean although clients are missing")
-	}
 }
