@@ -34,7 +34,8 @@ func testingScenes() []scene {
 				expectText(t.post(t.server.urls.ControlURL+"/records/read", object{"topic": "t0"}), `"offset"`, t.n)
 			})
 		}}, func(t *trial, w *packageWorker) float64 { return w.do("read", t.n) })...)},
-		{100, "calls", func(t *trial) { t.startWithFixtures(1, 0) }, packageRows("produce", probe{name: "the broker alone", run: func(t *trial) float64 { return t.writeSingly(t.n, "anna") }},
+		{100, "calls", func(t *trial) { t.startWithFixtures(1, 0) }, packageRows("produce",
+			probe{name: "the broker alone", run: func(t *trial) float64 { return t.writeSingly(t.n, "anna") }},
 			func(t *trial, w *packageWorker) float64 {
 				used := w.do(fmt.Sprint("produce ", t.n), 0)
 				w.do("read", t.n)
