@@ -65,32 +65,11 @@ func RecordsFromClient(b Batch, limit int, fn func(*Record) bool) error {
 
 // eachRecord calls fn for each record in the decompressed body of a batch.
 func eachRecord(b Batch, body []byte, fn func(*Record) bool) error {
-	var raw rawRecord
-	var rec Record
-	base := b.BaseOffset()
-	first := b.FirstTimestamp()
-	appendTime := b.LogAppendTime()
-	for n := b.Count(); n > 0; n-- {
-		if body = raw.parse(body); body == nil {
-			return fmt.Errorf("%w: record %d of %d", protocol.ErrMalformed, b.Count()-n, b.Count())
-		}
-		rec = Record{
-			Offset:      base + int64(raw.offsetDelta),
-			Timestamp:   first + raw.timestampDelta,
-			Attributes:  raw.attributes,
-			Key:         raw.key,
-			Value:       raw.value,
-			Headers:     raw.headers,
-			HeaderCount: raw.headerCount,
-		}
-		if appendTime {
-			rec.Timestamp = b.MaxTimestamp()
-		}
-		if !fn(&rec) {
-			return nil
+	for c := b.Cursor(body); ; {
+		if ok, err := c.Next(); !ok || !fn(&c.Record) {
+			return err
 		}
 	}
-	return nil
 }
 
 // FindTimestamp returns the first record at or after offset from with a timestamp of at least ms.
