@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"runtime"
 	"slices"
 	"strings"
 
@@ -82,6 +83,7 @@ If the topic does not exist, the broker creates it, unless auto.create.topics.en
 			if what.IgnoreEncryptRules && !what.UseSchemas {
 				return errors.New("--ignore-encrypt-rules requires --readable or --encode: other input is written as it is")
 			}
+			defer runtime.KeepAlive(ballast())
 			return interruptible(func(ctx context.Context) error {
 				return commands.ProduceLines(ctx, f.options(), f.streams(), what)
 			})

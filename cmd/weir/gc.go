@@ -10,7 +10,7 @@ import (
 )
 
 // ballast returns unused memory that makes the garbage collector run less often. The heap of a
-// broker has only a few megabytes. Without the ballast, the garbage collector would run many times
+// broker or a command has only a few megabytes. Without the ballast, the garbage collector would run many times
 // a second under load, and empty the buffer pools each time. Nothing writes to the ballast, so it
 // takes address space, but no memory. It counts against the runtime's memory limit, so it is smaller
 // if that is low.
