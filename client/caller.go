@@ -109,6 +109,12 @@ func (c *caller) retry(
 	}
 }
 
+// APITimeout returns default.api.timeout.ms.
+func (c *caller) APITimeout() time.Duration { return c.apiTimeout }
+
+// IsPermanent reports whether another attempt cannot solve an error.
+func IsPermanent(err error) bool { return permanent(err) != nil }
+
 // permanent returns the exception for an error that another attempt cannot solve, and nil for other
 // errors.
 func permanent(err error) error {

@@ -24,6 +24,7 @@ type Client struct {
 	caller
 	log      *log
 	refusals *refusals
+	bodies   *bodies // nil without RecycleFetches
 }
 
 // Admin is the name that Kafka's log lines have for the client of most tools.
@@ -50,6 +51,12 @@ func NewService(p Properties, name string, warnings io.Writer, more ...kgo.Opt) 
 	return newClient(p, opts, name, warnings, more)
 }
 
+// Like returns a client that connects as a Kafka client does, with further options.
+func Like(kafka *kgo.Client, apiTimeout time.Duration, more ...kgo.Opt) (*Client, error) {
+	own, err := kgo.NewClient(slices.Concat(kafka.Opts(), more)...)
+	return &Client{caller: caller{Client: own, apiTimeout: apiTimeout}}, err
+}
+
 func newClient(
 	p Properties, opts []kgo.Opt, name string, warnings io.Writer, more []kgo.Opt,
 ) (*Client, error) {
@@ -60,8 +67,14 @@ func newClient(
 	c := &Client{log: &log{w: warnings, client: name}, refusals: &refusals{}}
 	c.apiTimeout, c.handshakes = api, new(handshakes)
 	opts = slices.Concat(opts, []kgo.Opt{kgo.WithHooks(c.log, c.handshakes)}, limitPolls(), more)
+	if slices.ContainsFunc(more, func(o kgo.Opt) bool { _, ok := o.(recycleOption); return ok }) {
+		c.bodies = new(bodies)
+	}
 	for i, opt := range opts {
 		if d, ok := opt.(dialerOption); ok {
+			if c.bodies != nil {
+				d.dial = c.bodies.divert(d.dial)
+			}
 			opts[i] = kgo.Dialer(c.refusals.watch(d.dial))
 		}
 	}

@@ -105,7 +105,7 @@ func (x *deriver) producers(ctx context.Context, partitions []TopicPartition) ma
 	}
 	shards, err := inStep(ctx, x.c, x.Timeout, func(ctx context.Context) ([]kgo.ResponseShard, error) {
 		req := kmsg.NewPtrDescribeProducersRequest()
-		for topic, ids := range byTopic(partitions) {
+		for topic, ids := range ByTopic(partitions) {
 			req.Topics = append(req.Topics, kmsg.DescribeProducersRequestTopic{Topic: topic, Partitions: ids})
 		}
 		return x.c.Client.RequestSharded(ctx, req), nil

@@ -3,6 +3,7 @@ package client
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -81,3 +82,5 @@ func joinInLine(a, b error) error {
 	}
 	return fmt.Errorf("%w; %w", a, b)
 }
+
+var errSilent = errors.New("no response")

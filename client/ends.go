@@ -33,7 +33,7 @@ func (c *Client) FirstAndNext(
 	for leader, partitions := range leaders {
 		for timestamp, found := range map[int64]kadm.ListedOffsets{firstTimestamp: first, nextTimestamp: next} {
 			running.Go(func() {
-				req := offsetsRequest(maps.All(partitions), timestamp)
+				req := OffsetsRequest(maps.All(partitions), timestamp)
 				resp, failed := c.Broker(int(leader)).RetriableRequest(ctx, req)
 				mu.Lock()
 				defer mu.Unlock()
@@ -42,7 +42,7 @@ func (c *Client) FirstAndNext(
 					return
 				}
 				answered = true
-				addOffsets(found, resp.(*kmsg.ListOffsetsResponse))
+				AddOffsets(found, resp.(*kmsg.ListOffsetsResponse))
 			})
 		}
 	}
@@ -70,7 +70,8 @@ func leadersOf(topics kadm.TopicDetails) map[int32]map[string][]int32 {
 	return leaders
 }
 
-func offsetsRequest(partitions iter.Seq2[string, []int32], timestamp int64) *kmsg.ListOffsetsRequest {
+// OffsetsRequest returns a request for the offsets of partitions at a timestamp.
+func OffsetsRequest(partitions iter.Seq2[string, []int32], timestamp int64) *kmsg.ListOffsetsRequest {
 	q := kmsg.NewPtrListOffsetsRequest()
 	q.ReplicaID = -1
 	for topic, ids := range partitions {
@@ -87,7 +88,8 @@ func offsetsRequest(partitions iter.Seq2[string, []int32], timestamp int64) *kms
 	return q
 }
 
-func addOffsets(found kadm.ListedOffsets, resp *kmsg.ListOffsetsResponse) {
+// AddOffsets adds the offsets in a response.
+func AddOffsets(found kadm.ListedOffsets, resp *kmsg.ListOffsetsResponse) {
 	for _, t := range resp.Topics {
 		if found[t.Topic] == nil {
 			found[t.Topic] = make(map[int32]kadm.ListedOffset, len(t.Partitions))

@@ -36,7 +36,6 @@ func decodedWithin(l budget.Limits) int64 {
 type fetchSize struct {
 	mu      sync.Mutex
 	memory  int64 // for all brokers together
-	parts   int64 // of which this reader gets one; 0 is 1
 	brokers map[int32]bool
 	bytes   int64
 }
@@ -53,14 +52,7 @@ func (f *fetchSize) limits() (bytes, memory int64) {
 }
 
 func (f *fetchSize) perBroker() int64 {
-	return max(1, f.memory/max(1, f.parts)/int64(max(1, len(f.brokers))))
-}
-
-// divide leaves the reader one of several parts of its memory.
-func (f *fetchSize) divide(parts int64) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	f.parts = parts
+	return max(1, f.memory/int64(max(1, len(f.brokers))))
 }
 
 // observeResponse raises the size if it may have limited a response. The short responses of idle

@@ -3,12 +3,10 @@ package client
 import (
 	"bytes"
 	"errors"
-	"fmt"
 	"io"
 	"math/rand/v2"
 	"slices"
 	"strings"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -20,7 +18,6 @@ import (
 	"weir/internal/sys/budget"
 	"weir/internal/testkit/testheap"
 	"weir/internal/testkit/testwait"
-	"weir/protocol/messageset"
 	"weir/protocol/record"
 )
 
@@ -177,78 +174,6 @@ func TestShareConsumerGetsAllAcquiredRecords(t *testing.T) {
 		t.Fatal(resp, err)
 	}
 	topic.poll(t, kgo.ShareGroup("g"))
-}
-
-// countingDecompressor counts the bytes that it returns.
-type countingDecompressor struct{ bytes atomic.Int64 }
-
-func (d *countingDecompressor) Decompress(src []byte, codec kgo.CompressionCodecType) ([]byte, error) {
-	out, err := decompressor{}.Decompress(src, codec)
-	d.bytes.Add(int64(len(out)))
-	return out, err
-}
-
-func TestStreamIsBounded(t *testing.T) {
-	t.Parallel()
-	forEachCodec(t, func(t *testing.T, topic *compressedTopic) {
-		c, ctx := topic.connect(t), testwait.Context(t)
-		topics, err := kadm.NewClient(c.Client).ListTopics(ctx, "t")
-		if err != nil {
-			t.Fatal(err)
-		}
-		r, held := c.NewReader(topics["t"], ReadCommitted), new(countingDecompressor)
-		r.Decompressor = held
-		ranges := map[int32]Range{}
-		for p, offsets := range topic.committed {
-			ranges[p] = Range{0, slices.Max(offsets) + 1}
-		}
-		err = r.Stream(ctx, Stream{Ranges: ranges, Timeout: time.Minute, Warn: func(string) {},
-			Take: func(c Chunk) (bool, error) {
-				if n := held.bytes.Load(); n > heldAtMost {
-					return false, fmt.Errorf("%d bytes are decompressed ahead, want at most %d", n, heldAtMost)
-				}
-				for _, record := range c.Records {
-					topic.take(t, record.Record)
-					held.bytes.Add(-int64(len(record.Value)))
-				}
-				held.bytes.Add(-int64(c.Aborted) * compressedValue)
-				return true, nil
-			}})
-		if err != nil || topic.left > 0 {
-			t.Errorf("%d records are left: %v", topic.left, err)
-		}
-	})
-}
-
-// In every message format, a response ends with the batch that uses up the memory. The offsets have
-// gaps, as after a compaction.
-func TestDecodeStopsBetweenBatches(t *testing.T) {
-	t.Parallel()
-	for magic := range int8(3) {
-		var batches []byte
-		for _, offset := range []int64{0, 5, 9} {
-			b := record.Builder{Codec: record.Gzip, BaseOffset: offset}
-			b.Add(1, nil, make([]byte, 1000))
-			var err error
-			if magic == 2 {
-				batches = b.AppendTo(batches)
-			} else if batches, err = messageset.AppendMessages(batches, b.Bytes(), magic, 0); err != nil {
-				t.Fatal(err)
-			}
-		}
-		for memory, want := range map[int64]string{0: "[] 0", 1: "[0] 1", 2000: "[0 5] 6", 1 << 20: "[0 5 9] 10"} {
-			var c Chunk
-			new(Client).NewReader(kadm.TopicDetail{}, ReadUncommitted).decode(&c, Span{To: 10, End: 10},
-				&kmsg.FetchResponseTopicPartition{RecordBatches: batches}, false, &memory)
-			var offsets []int64
-			for _, r := range c.Records {
-				offsets = append(offsets, r.Offset)
-			}
-			if got := fmt.Sprint(offsets, c.Next); got != want || c.Err != nil {
-				t.Errorf("magic %d: got %s, %v, want %s", magic, got, c.Err, want)
-			}
-		}
-	}
 }
 
 // Fetches grow on ordinary records within the client's options, stay as they are while partitions are

@@ -209,3 +209,6 @@ func registryConfigs(address string, p Properties) Properties {
 	}
 	return configs
 }
+
+// DefaultSchemaTopic is the default of kafkastore.topic, in Weir's registry and in Confluent's.
+const DefaultSchemaTopic = "_schemas"

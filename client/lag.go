@@ -322,3 +322,12 @@ func listPartially(
 	}
 	return offsets, err
 }
+
+// Age returns the age of a record for people. The clock of its producer may be ahead.
+func Age(timestamp time.Time) string {
+	age := max(time.Since(timestamp), 0).Round(time.Second)
+	if days := age / (24 * time.Hour); days >= 2 {
+		return quantity.Of(int64(days), "day")
+	}
+	return age.String()
+}

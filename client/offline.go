@@ -94,6 +94,9 @@ func (c *Client) diagnoseOffline(ctx context.Context) offline.Diagnosis {
 	return d
 }
 
+// WarnAfter is how long a command waits for a broker before it says so.
+const WarnAfter = 5 * time.Second
+
 // WarnOfMissingDirs is for producers and consumers that would otherwise wait silently. Unless stop is
 // called within WarnAfter, it warns once if partitions wait for a log directory, which needs an operator.
 func (c *Client) WarnOfMissingDirs(ctx context.Context, server string) (stop func()) {

@@ -68,8 +68,8 @@ func (c *Client) ListOffsets(
 	}
 }
 
-// byTopic yields the ids of the partitions of each topic, in the order of the first of them.
-func byTopic(partitions []TopicPartition) iter.Seq2[string, []int32] {
+// ByTopic yields the ids of the partitions of each topic, in the order of the first of them.
+func ByTopic(partitions []TopicPartition) iter.Seq2[string, []int32] {
 	var topics []string
 	ids := map[string][]int32{}
 	for _, p := range partitions {
@@ -103,7 +103,7 @@ func (c *Client) listOffsets(
 	if len(partitions) == 0 {
 		return out, nil
 	}
-	req := offsetsRequest(byTopic(partitions), timestamp)
+	req := OffsetsRequest(ByTopic(partitions), timestamp)
 	req.TimeoutMillis = int32(c.apiTimeout.Milliseconds())
 	limited, cancel := context.WithTimeout(ctx, c.apiTimeout)
 	defer cancel()

@@ -42,6 +42,9 @@ type pollLimit struct {
 	deferring bool            // for all brokers, because Decompress does not know the broker
 }
 
+// fetchWait is how long a broker may wait for records.
+const fetchWait = 500 * time.Millisecond
+
 // limitPolls returns the options for one client.
 func limitPolls() []kgo.Opt {
 	l := &pollLimit{decoded: map[int32]int64{}}

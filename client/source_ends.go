@@ -21,7 +21,7 @@ func (c *Client) SourceEnds(
 ) (map[TopicPartition]SourceEnd, error) {
 	q := kmsg.NewPtrListOffsetsRequest()
 	q.ReplicaID = -1
-	for topic, ids := range byTopic(partitions) {
+	for topic, ids := range ByTopic(partitions) {
 		requestTopic := kmsg.NewListOffsetsRequestTopic()
 		requestTopic.Topic = topic
 		for _, id := range ids {

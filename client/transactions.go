@@ -162,7 +162,7 @@ func (c *Client) DescribeProducers(
 		return nil, nil
 	}
 	req := kmsg.NewPtrDescribeProducersRequest()
-	for topic, ids := range byTopic(partitions) {
+	for topic, ids := range ByTopic(partitions) {
 		requestTopic := kmsg.NewDescribeProducersRequestTopic()
 		requestTopic.Topic = topic
 		requestTopic.Partitions = ids

@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"weir/broker/brokertest"
-	"weir/client"
+	"weir/client/fetch"
 	"weir/internal/report/partitioner"
 )
 
@@ -38,7 +38,7 @@ func TestUpdatesThatMayMissTheirKeys(t *testing.T) {
 	b.write(dead("user1"))
 	b.run(Options{To: "table"}, "map[] failed=1", "--partitioner librdkafka")
 	b.run(Options{To: "table", Partitioner: partitioner.Librdkafka}, "map[table:1] failed=0 <nil>")
-	b.settle("table", client.ReadCommitted)
+	b.settle("table", fetch.ReadCommitted)
 	for _, r := range b.control.Records("table") {
 		if r.Partition != partitioner.CRC32(r.Key, 6) {
 			t.Errorf("key %s is in partition %d", r.Key, r.Partition)

@@ -12,6 +12,7 @@ import (
 
 	"weir/broker/brokertest"
 	"weir/client"
+	"weir/client/fetch"
 	"weir/internal/testkit/testwait"
 )
 
@@ -34,7 +35,7 @@ func TestRejectionAfterLostResponse(t *testing.T) {
 	b.control.Inject(brokertest.Fault{Keys: []string{"Produce"}, Error: "INVALID_RECORD"})
 	b.run(Options{}, "map[] failed=0 cannot write")
 	b.run(Options{}, "map[orders:1] failed=0 <nil>")
-	b.hasWith(client.ReadCommitted, "orders", want["orders"])
+	b.hasWith(fetch.ReadCommitted, "orders", want["orders"])
 }
 
 func TestCancellationCompletesTheTransaction(t *testing.T) {
@@ -74,7 +75,7 @@ func TestConcurrentRuns(t *testing.T) {
 	}
 	launch(4)
 	running.Wait()
-	b.hasWith(client.ReadCommitted, "orders", want["orders"])
+	b.hasWith(fetch.ReadCommitted, "orders", want["orders"])
 }
 
 func TestUnreadablePartition(t *testing.T) {

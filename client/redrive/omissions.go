@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/client"
+	"weir/client/fetch"
 	"weir/internal/text/doubt"
 )
 
@@ -37,7 +37,7 @@ func (r *run) offsetsRetention(ctx context.Context, broker int32) time.Duration 
 // dead letter decides, because any run that has sent a later one has seen it too.
 func (r *run) checkExpiry(ctx context.Context, all []*partition) error {
 	var retention time.Duration
-	var bounds map[int32]client.Bounds
+	var bounds map[int32]fetch.Bounds
 	for _, p := range all {
 		if o, ok := r.history.fetched[r.result.Group][0].Lookup(r.Source, p.id); ok && o.At >= 0 {
 			continue
@@ -75,7 +75,7 @@ func (p *partition) checkHidden(ctx context.Context) {
 	})
 	if hidden != nil {
 		err = doubt.New(fmt.Sprintf("a transaction at offset %d is still open after %v, and hides the dead letter at offset %d; "+
-			"repeat the command when it has ended", p.bounds.Stable, client.StableWait, hidden.Offset),
+			"repeat the command when it has ended", p.bounds.Stable, fetch.StableWait, hidden.Offset),
 			doubt.Choice{To: "stop at open transactions", Flag: "--stable-only"})
 	}
 	if err != nil {

@@ -17,13 +17,14 @@ import (
 
 	"weir/broker/brokertest"
 	"weir/client"
+	"weir/client/fetch"
 	"weir/client/where"
 	"weir/internal/testkit/testseed"
 	"weir/internal/testkit/testwait"
 )
 
 // values returns the sorted values of a topic.
-func (b *bed) values(topic string, isolation client.Isolation) (all []string) {
+func (b *bed) values(topic string, isolation fetch.Isolation) (all []string) {
 	reader, bounds := b.settle(topic, isolation)
 	for p := range bounds {
 		for at := bounds[p].Start; at < bounds[p].End; {
@@ -42,7 +43,7 @@ func (b *bed) values(topic string, isolation client.Isolation) (all []string) {
 // hasOnce checks that a topic has n different records, aborted ones included.
 func (b *bed) hasOnce(topic string, n int) {
 	b.Helper()
-	all := b.values(topic, client.ReadUncommitted)
+	all := b.values(topic, fetch.ReadUncommitted)
 	if total, distinct := len(all), len(slices.Compact(all)); total != n || distinct != n {
 		b.Fatalf("%s has %d records, of which %d differ; want %d", topic, total, distinct, n)
 	}
@@ -129,7 +130,7 @@ func TestEachLetterOnce(t *testing.T) {
 						letters = append(letters, l)
 					}
 				}
-				b.settle("dead", client.ReadCommitted)
+				b.settle("dead", fetch.ReadCommitted)
 
 				k := random.IntN(5)
 				filter := []struct {
@@ -169,7 +170,7 @@ func TestEachLetterOnce(t *testing.T) {
 				b.run(o, fmt.Sprint(expected, " failed="), " <nil>\n")
 			}
 			for topic, values := range want {
-				if got := b.values(topic, client.ReadUncommitted); !slices.Equal(got, slices.Sorted(slices.Values(values))) {
+				if got := b.values(topic, fetch.ReadUncommitted); !slices.Equal(got, slices.Sorted(slices.Values(values))) {
 					t.Errorf("%s has %v, want %v", topic, got, values)
 				}
 			}
@@ -205,7 +206,7 @@ func TestConcurrentFilters(t *testing.T) {
 	}
 	running.Wait()
 	b.run(Options{}, "failed=0 <nil>")
-	if all := b.values("orders", client.ReadCommitted); len(all) != 3000 || len(slices.Compact(all)) != 3000 {
+	if all := b.values("orders", fetch.ReadCommitted); len(all) != 3000 || len(slices.Compact(all)) != 3000 {
 		t.Errorf("%d records", len(all))
 	}
 }
@@ -244,7 +245,7 @@ func TestProgressCapacity(t *testing.T) {
 			for c.oneIn == 2 && random.IntN(2) == 0 {
 				at++
 			}
-			done.add(client.Range{From: at, To: at + 1})
+			done.add(fetch.Range{From: at, To: at + 1})
 			at++
 		}
 		p := noProgress().after(done, nil)
@@ -529,7 +530,7 @@ func TestSetOperations(t *testing.T) {
 	random := rand.New(rand.NewPCG(testseed.Get(t), 0))
 	set := func(bits uint16) (p pending) {
 		for i := range int64(16) {
-			p.add(client.Range{From: i, To: i + int64(bits>>i&1)})
+			p.add(fetch.Range{From: i, To: i + int64(bits>>i&1)})
 		}
 		return p
 	}

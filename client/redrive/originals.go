@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"weir/client"
+	"weir/client/fetch"
 )
 
 const (
@@ -34,13 +35,13 @@ type originals struct {
 }
 
 type originalTopic struct {
-	reader *client.Reader
-	bounds map[int32]client.Bounds
+	reader *fetch.Reader
+	bounds map[int32]fetch.Bounds
 	err    error
 }
 
 type originalChunk struct {
-	client.Chunk
+	fetch.Chunk
 	topic string
 	from  int64
 }
@@ -59,7 +60,7 @@ func (o *originals) restore(ctx context.Context, letter *kgo.Record, from origin
 		err = errGone
 	case !hasCopy && found.Timestamp.After(letter.Timestamp.Add(clockSkew)):
 		err = errors.New("the record there is newer than the dead letter, so the topic may have been recreated")
-	case found.State != client.Committed:
+	case found.State != fetch.Committed:
 		err = fmt.Errorf("its transaction is %s", found.State)
 	default: // cloned, so that a transaction does not retain a chunk for each record
 		r.Key, r.Value = bytes.Clone(found.Key), bytes.Clone(found.Value)
@@ -75,29 +76,29 @@ func (o *originals) restore(ctx context.Context, letter *kgo.Record, from origin
 		from.partition, denied(err, "Read on topic "+from.topic))
 }
 
-func (o *originals) read(ctx context.Context, at origin) (client.Record, error) {
+func (o *originals) read(ctx context.Context, at origin) (fetch.Record, error) {
 	t := o.topic(ctx, at.topic)
 	b := t.bounds[at.partition]
 	if err := cmp.Or(t.err, b.Err); err != nil || at.offset < b.Start || at.offset >= b.End {
-		return client.Record{}, cmp.Or(err, errGone)
+		return fetch.Record{}, cmp.Or(err, errGone)
 	}
 	i := slices.IndexFunc(o.chunks, func(c originalChunk) bool {
 		return c.topic == at.topic && c.Partition == at.partition && c.from <= at.offset && at.offset < c.Next
 	})
 	if i < 0 {
 		c := o.options.fetch(ctx, t.reader, at.partition, at.offset, b.End)
-		if errors.As(c.Err, new(*client.UnreachableError)) || client.IsDenied(c.Err) {
-			t.bounds[at.partition] = client.Bounds{Err: c.Err} // each further record would fail as slowly
+		if errors.As(c.Err, new(*fetch.UnreachableError)) || client.IsDenied(c.Err) {
+			t.bounds[at.partition] = fetch.Bounds{Err: c.Err} // each further record would fail as slowly
 		}
 		if c.Err != nil {
-			return client.Record{}, c.Err
+			return fetch.Record{}, c.Err
 		}
 		o.chunks, i = slices.Insert(o.chunks[:min(len(o.chunks), maxChunks-1)], 0, originalChunk{c, at.topic, at.offset}), 0
 	}
 	records := o.chunks[i].Records
-	i, ok := slices.BinarySearchFunc(records, at.offset, func(r client.Record, n int64) int { return cmp.Compare(r.Offset, n) })
+	i, ok := slices.BinarySearchFunc(records, at.offset, func(r fetch.Record, n int64) int { return cmp.Compare(r.Offset, n) })
 	if !ok {
-		return client.Record{}, errGone
+		return fetch.Record{}, errGone
 	}
 	return records[i], nil
 }
@@ -113,7 +114,7 @@ func (o *originals) topic(ctx context.Context, name string) *originalTopic {
 	if err == nil {
 		err = checkUnmasked(ctx, o.client, o.options, name)
 	}
-	reader := o.client.NewReader(detail, client.ReadMarked)
+	reader := fetch.NewReader(o.client, detail, fetch.ReadMarked)
 	o.topics[name] = &originalTopic{reader, reader.Bounds(ctx, detail.Partitions.Numbers(), time.Time{}, leaderWait), err}
 	return o.topics[name]
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"weir/client"
+	"weir/client/fetch"
 )
 
 // Limits of a transaction.
@@ -22,7 +23,7 @@ const (
 type letter struct {
 	// span ends with the record. It includes the preceding offsets without a record, such as transaction
 	// markers, which would otherwise split the ranges of the progress.
-	span   client.Range
+	span   fetch.Range
 	out    *kgo.Record
 	err    error
 	isSent bool
@@ -32,7 +33,7 @@ type letter struct {
 type partition struct {
 	*run
 	id        int32
-	bounds    client.Bounds
+	bounds    fetch.Bounds
 	end       int64
 	isSkipped bool
 
@@ -77,12 +78,12 @@ func (p *partition) sendAll(ctx context.Context) error {
 			return err
 		}
 		for _, r := range c.Records {
-			if err := p.take(ctx, r.Record, client.Range{From: at, To: r.Offset + 1}); err != nil {
+			if err := p.take(ctx, r.Record, fetch.Range{From: at, To: r.Offset + 1}); err != nil {
 				return err
 			}
 			at = r.Offset + 1
 		}
-		p.done.add(client.Range{From: at, To: c.Next})
+		p.done.add(fetch.Range{From: at, To: c.Next})
 		if p.todo.skipTo(c.Next); p.todo[0].From >= p.end {
 			break
 		}
@@ -100,7 +101,7 @@ func (p *partition) sendAll(ctx context.Context) error {
 }
 
 // take adds a record to the transaction, if the run selects it and no earlier run has sent it.
-func (p *partition) take(ctx context.Context, dead *kgo.Record, span client.Range) error {
+func (p *partition) take(ctx context.Context, dead *kgo.Record, span fetch.Range) error {
 	if p.todo.skipTo(dead.Offset); dead.Offset < p.todo[0].From {
 		p.done.add(span)
 		return nil

@@ -6,12 +6,12 @@ import (
 	"slices"
 	"sort"
 
-	"weir/client"
+	"weir/client/fetch"
 )
 
 // pending is a set of offsets that are still to be returned, as disjoint ranges in ascending order.
 // next and skipTo require that the last range is endless.
-type pending []client.Range
+type pending []fetch.Range
 
 func pendingFrom(offset int64) pending { return pending{{From: offset, To: math.MaxInt64}} }
 
@@ -39,7 +39,7 @@ func (p pending) has(offset int64) bool {
 }
 
 // add appends a range that does not start before the last one.
-func (p *pending) add(r client.Range) {
+func (p *pending) add(r fetch.Range) {
 	switch last := len(*p) - 1; {
 	case r.From >= r.To:
 	case last >= 0 && (*p)[last].To >= r.From:
@@ -52,7 +52,7 @@ func (p *pending) add(r client.Range) {
 // with returns the union, without empty or adjacent ranges.
 func (p pending) with(other pending) (union pending) {
 	all := slices.Concat(p, other)
-	slices.SortFunc(all, func(a, b client.Range) int { return cmp.Compare(a.From, b.From) })
+	slices.SortFunc(all, func(a, b fetch.Range) int { return cmp.Compare(a.From, b.From) })
 	for _, r := range all {
 		union.add(r)
 	}
@@ -63,7 +63,7 @@ func (p pending) with(other pending) (union pending) {
 func (p pending) without(other pending) (rest pending) {
 	for _, r := range p {
 		for len(other) > 0 && other[0].From < r.To {
-			rest.add(client.Range{From: r.From, To: other[0].From})
+			rest.add(fetch.Range{From: r.From, To: other[0].From})
 			if r.From = max(r.From, other[0].To); r.From >= r.To {
 				break
 			}

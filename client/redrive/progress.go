@@ -19,6 +19,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"weir/client"
+	"weir/client/fetch"
 	"weir/protocol"
 )
 
@@ -146,7 +147,7 @@ func decodeProgress(id kadm.TopicID, next int64, metadata string) (*progress, er
 		}
 		failed := all[:len(all)-1]
 		return &progress{unsent: all.with(nil), failed: failed.with(nil),
-			isCurrent: slices.Contains(failed, client.Range{From: next, To: next})}, nil
+			isCurrent: slices.Contains(failed, fetch.Range{From: next, To: next})}, nil
 	}
 	data, err := payload(id, metadata, version2)
 	if err != nil {
@@ -217,7 +218,7 @@ func cutRanges(data []byte, limit uint64, end int64) (p pending, rest []byte, er
 			at, data = at+int64(distance), data[n:]
 			bounds[i] = at
 		}
-		p = append(p, client.Range{From: bounds[0], To: bounds[1]})
+		p = append(p, fetch.Range{From: bounds[0], To: bounds[1]})
 	}
 	return p, data, nil
 }

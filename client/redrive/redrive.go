@@ -12,9 +12,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"weir/client"
+	"weir/client/fetch"
 	"weir/client/where"
 	"weir/internal/report/partitioner"
 	"weir/internal/text/doubt"
+	"weir/protocol/record"
 )
 
 // Options say which records return, and where. Only Source is required.
@@ -38,8 +40,8 @@ type Options struct {
 
 	// Decode prepares a record for Where, which otherwise gets its bytes. An error fails the record.
 	Decode func(context.Context, *kgo.Record) (where.Record, error)
-	// Decompressor returns the decompressor for one fetch.
-	Decompressor func() kgo.Decompressor
+	// Decompressor returns the fetch.Reader.Decompress for one fetch. It can be nil.
+	Decompressor func() func(record.Batch) ([]byte, error)
 	// Failed gets each record that cannot be returned.
 	Failed func(Failure)
 	// Progress gets the result so far after each transaction. It must not retain Returned.
@@ -91,7 +93,7 @@ type run struct {
 	Options
 	client       *client.Client
 	source       kadm.TopicDetail
-	reader       *client.Reader
+	reader       *fetch.Reader
 	producer     *producer // nil in a dry run
 	originals    originals
 	destinations map[string]*destination
@@ -195,11 +197,11 @@ func (r *run) plan(ctx context.Context) (all []*partition, err error) {
 		return nil, err
 	}
 	r.history.fetched[r.result.Group] = own
-	r.reader = r.client.NewReader(r.source, client.ReadCommitted)
+	r.reader = fetch.NewReader(r.client, r.source, fetch.ReadCommitted)
 	ids := slices.Sorted(slices.Values(r.source.Partitions.Numbers()))
 	bounds := r.reader.Bounds(ctx, ids, time.Time{}, leaderWait)
 	if !r.StableOnly {
-		r.reader.AwaitStable(ctx, bounds, time.Now().Add(client.StableWait))
+		r.reader.AwaitStable(ctx, bounds, time.Now().Add(fetch.StableWait))
 	}
 	if ctx.Err() != nil {
 		return nil, ctx.Err()
@@ -248,11 +250,16 @@ func (r *run) skip(partition int32, err error) {
 	r.skipped = append(r.skipped, fmt.Errorf("cannot read partition %d of topic %s: %w", partition, r.Source, err))
 }
 
-func (o *Options) fetch(ctx context.Context, reader *client.Reader, partition int32, from, end int64) client.Chunk {
-	if o.Decompressor != nil {
-		reader.Decompressor = o.Decompressor()
+func (o *Options) decompressor() func(record.Batch) ([]byte, error) {
+	if o.Decompressor == nil {
+		return nil
 	}
-	return reader.Fetch(ctx, client.Span{Partition: partition, Begin: from, From: from, To: end, End: end})
+	return o.Decompressor()
+}
+
+func (o *Options) fetch(ctx context.Context, reader *fetch.Reader, partition int32, from, end int64) fetch.Chunk {
+	reader.Decompress = o.decompressor()
+	return reader.Fetch(ctx, fetch.Span{Partition: partition, Begin: from, From: from, To: end, End: end})
 }
 
 // prepare returns the record to send for a dead letter, not yet routed, or nil if it does not match.

@@ -16,12 +16,14 @@ import (
 
 	"weir/broker/brokertest"
 	"weir/client"
+	"weir/client/fetch"
+	"weir/client/peek"
 	"weir/client/where"
 	"weir/internal/report/partitioner"
 	"weir/internal/testkit/testwait"
 )
 
-func init() { client.SampleTime, client.StableWait = time.Minute, 0 } // the machine may be busy
+func init() { peek.SampleTime, fetch.StableWait = time.Minute, 0 } // the machine may be busy
 
 // bed is a broker with the topics dead and orders. The latter has two partitions.
 type bed struct {
@@ -122,10 +124,10 @@ func (b *bed) run(o Options, wants ...string) Result {
 // has checks a topic's records as consumers get them by default: with aborted ones.
 func (b *bed) has(topic string, want ...string) {
 	b.Helper()
-	b.hasWith(client.ReadUncommitted, topic, want)
+	b.hasWith(fetch.ReadUncommitted, topic, want)
 }
 
-func (b *bed) hasWith(isolation client.Isolation, topic string, want []string) {
+func (b *bed) hasWith(isolation fetch.Isolation, topic string, want []string) {
 	b.Helper()
 	reader, bounds := b.settle(topic, isolation)
 	var got []string
@@ -151,10 +153,10 @@ func (b *bed) hasWith(isolation client.Isolation, topic string, want []string) {
 }
 
 // settle waits for the markers of a topic's transactions.
-func (b *bed) settle(topic string, isolation client.Isolation) (reader *client.Reader, bounds map[int32]client.Bounds) {
+func (b *bed) settle(topic string, isolation fetch.Isolation) (reader *fetch.Reader, bounds map[int32]fetch.Bounds) {
 	t, err := findTopic(b.Context(), b.client, topic)
 	b.check(err)
-	reader, ids := b.client.NewReader(t, isolation), t.Partitions.Numbers()
+	reader, ids := fetch.NewReader(b.client, t, isolation), t.Partitions.Numbers()
 	testwait.Condition(b, "the markers", func() bool {
 		bounds = reader.Bounds(b.Context(), ids, time.Time{}, 0)
 		return !slices.ContainsFunc(ids, func(p int32) bool { return bounds[p].Err != nil || bounds[p].Stable < bounds[p].End })
@@ -287,7 +289,7 @@ func TestKilledRun(t *testing.T) {
 	b.check(p.send(t.Context(), []letter{{out: &kgo.Record{Topic: "orders"}}}, sendTime))
 	p.kafka.Close()
 	b.run(Options{}, "map[orders:3] failed=0 <nil>")
-	b.hasWith(client.ReadCommitted, "orders", want["orders"])
+	b.hasWith(fetch.ReadCommitted, "orders", want["orders"])
 }
 
 func TestStopsAtTheEndOffsetsOfItsStart(t *testing.T) {
@@ -304,7 +306,7 @@ func TestTransactionsInTheSource(t *testing.T) {
 	defer p.kafka.Close()
 	b.check(p.send(t.Context(), []letter{{out: from("orders", 0, "aborted")}}, sendTime))
 	b.check(p.end(t.Context(), false))
-	b.settle("dead", client.ReadCommitted)
+	b.settle("dead", fetch.ReadCommitted)
 	b.write(from("orders", 0, "a"))
 	b.check(p.send(t.Context(), []letter{{out: from("orders", 0, "open")}}, sendTime))
 	b.run(Options{}, "map[orders:1] failed=0 <nil>")
@@ -313,7 +315,7 @@ func TestTransactionsInTheSource(t *testing.T) {
 	b.run(Options{StableOnly: true}, "map[] failed=0 <nil>")
 	b.run(Options{Where: b.where("@key = a")}, "map[] failed=0 <nil>")
 	b.check(p.end(t.Context(), true))
-	b.settle("dead", client.ReadCommitted)
+	b.settle("dead", fetch.ReadCommitted)
 	b.run(Options{}, "map[orders:2] failed=0 <nil>")
 	b.has("orders", "0:a", "0:open", "0:hidden")
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"weir/client"
+	"weir/client/fetch"
 	"weir/client/where"
 )
 
@@ -130,7 +131,7 @@ func (p *partition) scan(ctx context.Context, offsets pending, more func() bool,
 }
 
 // read returns the next chunk, or excludes an unreadable partition from the rest of the run.
-func (p *partition) read(ctx context.Context, from int64) (client.Chunk, error) {
+func (p *partition) read(ctx context.Context, from int64) (fetch.Chunk, error) {
 	c := p.fetch(ctx, p.reader, p.id, from, p.end)
 	switch {
 	case ctx.Err() != nil:

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/client"
+	"weir/client/peek"
 	"weir/internal/report/partitioner"
 	"weir/internal/text/doubt"
 )
@@ -117,12 +118,8 @@ func (r *run) partitionerOf(ctx context.Context, d *destination) partitioner.Kin
 	if d.keyedBy != "" {
 		return d.keyedBy
 	}
-	reader := r.client.NewReader(d.TopicDetail, client.ReadUncommitted)
-	if r.Decompressor != nil {
-		reader.Decompressor = r.Decompressor()
-	}
 	// An interrupted run still sends this record.
-	sample := reader.SampleKeys(context.WithoutCancel(ctx))
+	sample := peek.SampleKeys(context.WithoutCancel(ctx), r.client, d.TopicDetail, r.decompressor())
 	if d.keyedBy = sample.Kind(); d.keyedBy != partitioner.Java {
 		r.note("The redrive uses %s's partitioner, which fits the keys in topic %s.", d.keyedBy, d.Topic)
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"runtime"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -76,6 +77,8 @@ The flags can be combined: --last 10 --since 1h prints at most 10 records, none 
 				return err
 			}
 			f.findRegistry(&what.Schemas)
+			obeyMemoryLimit()
+			defer runtime.KeepAlive(ballast())
 			return interruptible(func(ctx context.Context) error {
 				return commands.Consume(ctx, f.options(), f.streams(), what)
 			})
@@ -100,7 +103,7 @@ The flags can be combined: --last 10 --since 1h prints at most 10 records, none 
 	c.Flags().StringVar(&what.Format, "format", "", "print each record with this `template`, as kcat -f does: "+commands.FormatPlaceholders)
 	c.Flags().BoolVar(&what.JSONValues, "json-values", false, "like --json, with values that are JSON objects or arrays as such, not as strings")
 	c.Flags().Var((*period)(&what.Timeout), "timeout", "stop after this `duration`; fails if --count or the end offsets are not reached")
-	c.Flags().BoolVar(&what.Unordered, "unordered", false, "print records as they arrive, which is faster for many partitions")
+	c.Flags().BoolVar(&what.Unordered, "unordered", false, "print records as they arrive, which needs less memory for many partitions")
 	c.Flags().BoolVar(&what.StableOnly, "stable-only", false, "stop at open transactions, without waiting or failing")
 	c.Flags().BoolVar(&what.AllowMissingPaths, "allow-missing-paths", false, "succeed even if no record has a path of --where")
 	c.Flags().BoolVar(&what.AllowUndecodable, "allow-undecodable", false,

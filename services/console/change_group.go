@@ -14,11 +14,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"weir/client"
+	"weir/client/peek"
 	"weir/protocol"
 )
 
 // offsetChange is a partition in which a group will go on at another offset.
-type offsetChange client.OffsetChange
+type offsetChange peek.OffsetChange
 
 // Field is what the form to set the offset sends: topic/partition/offset.
 func (c offsetChange) Field() string { return fmt.Sprintf("%s/%d/%d", c.Topic, c.Partition, c.After) }
@@ -221,7 +222,7 @@ func (c *cluster) planOffsets(ctx context.Context, group client.Group, typed url
 	if err != nil {
 		return nil, err
 	}
-	plan, err := c.PlanReset(ctx, partitions, committed, to, 0)
+	plan, err := peek.PlanReset(ctx, c.Client, partitions, committed, to, 0)
 	changes := make([]offsetChange, len(plan))
 	for i := range plan {
 		changes[i] = offsetChange(plan[i])
@@ -268,7 +269,7 @@ func (c *connection) partitionsOf(ctx context.Context, topics []string) ([]clien
 }
 
 // parseTarget returns the position that a form asks for. explicit says how to select all records on purpose.
-func parseTarget(typed url.Values, explicit string) (to client.ResetTarget, err error) {
+func parseTarget(typed url.Values, explicit string) (to peek.ResetTarget, err error) {
 	switch text := strings.TrimSpace(typed.Get("at")); typed.Get("to") {
 	case "start":
 	case "end":

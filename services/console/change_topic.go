@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"weir/client"
+	"weir/client/peek"
 	"weir/config"
 )
 
@@ -99,7 +100,7 @@ func (s *Console) confirmDelete(k *cluster, r *http.Request, f form) (*page, err
 
 // lossWarning returns the warning for deleting an internal topic or its records, or "".
 func (c *cluster) lossWarning(ctx context.Context, topic string) string {
-	if found := c.FindInternalTopics(ctx, topic); len(found) > 0 {
+	if found := peek.FindInternalTopics(ctx, c.Client, topic); len(found) > 0 {
 		return "This topic stores " + found[0].Stores + ". " + sentence(found[0].Deleted)
 	}
 	return ""
@@ -139,7 +140,7 @@ func (s *Console) addPartitions(k *cluster, r *http.Request) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	if found := k.FindInternalTopics(r.Context(), topic); len(found) > 0 {
+	if found := peek.FindInternalTopics(r.Context(), k.Client, topic); len(found) > 0 {
 		return "", invalid("No partition was added, because this topic stores %s. %s", found[0].Stores, sentence(found[0].Grown))
 	}
 	done, err := k.admin.UpdatePartitions(r.Context(), int(n), topic)

@@ -14,6 +14,7 @@ import (
 
 	"weir/broker/metrics"
 	"weir/client"
+	"weir/client/fetch"
 	"weir/internal/net/httpmemory"
 	"weir/internal/report/findings"
 	"weir/internal/report/permits"
@@ -65,7 +66,7 @@ func connect(settings client.Properties, dial web.Dial, more ...kgo.Opt) (connec
 	p := maps.Clone(settings)
 	p.Default("client.id", clientID)
 	p.Default("default.api.timeout.ms", "10000")
-	more = append(more, kgo.BrokerMaxReadBytes(int32(responseLimit())), kgo.FetchMaxBytes(client.FetchBytes),
+	more = append(more, kgo.BrokerMaxReadBytes(int32(responseLimit())), kgo.FetchMaxBytes(fetch.MaxBytes),
 		kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.DisableIdempotentWrite(),
 		kgo.ProducerBatchMaxBytes(maxForm))
 	// A broker with outdated metadata closes new connections, and another broker can respond.
@@ -113,13 +114,13 @@ func (s *Console) newClients(place *web.Place) (*clients, error) {
 }
 
 // bounds returns the offsets of all partitions of a topic. since can be zero.
-func (c *connection) bounds(ctx context.Context, t kadm.TopicDetail, since time.Time) map[int32]client.Bounds {
-	return c.NewReader(t, client.ReadMarked).Bounds(ctx, t.Partitions.Numbers(), since, 0)
+func (c *connection) bounds(ctx context.Context, t kadm.TopicDetail, since time.Time) map[int32]fetch.Bounds {
+	return fetch.NewReader(c.Client, t, fetch.ReadMarked).Bounds(ctx, t.Partitions.Numbers(), since, 0)
 }
 
 // countOffsets returns the number of offsets of the partitions whose bounds are known, and whether
 // these are all.
-func countOffsets(bounds map[int32]client.Bounds) (n int64, complete bool) {
+func countOffsets(bounds map[int32]fetch.Bounds) (n int64, complete bool) {
 	complete = true
 	for _, b := range bounds {
 		n += b.End - b.Start

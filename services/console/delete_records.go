@@ -6,6 +6,7 @@ import (
 	"net/url"
 
 	"weir/client"
+	"weir/client/peek"
 	"weir/protocol"
 )
 
@@ -93,7 +94,7 @@ func (c *cluster) planDeletions(
 	if err != nil {
 		return nil, err
 	}
-	plan, err := c.PlanReset(ctx, partitions, nil, to, 0)
+	plan, err := peek.PlanReset(ctx, c.Client, partitions, nil, to, 0)
 	if err != nil {
 		return nil, err
 	}

@@ -6,17 +6,16 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/client"
+	"weir/client/fetch"
 	"weir/internal/net/httpmemory"
 	"weir/internal/report/permits"
 	"weir/protocol/record"
 	"weir/schema/records"
 )
 
-// span is a client.Span without its partition.
+// span is a fetch.Span without its partition.
 type span struct{ begin, from, to, end int64 }
 
 // recordReader reads the records of topics, and what a user types for a new one.
@@ -34,7 +33,7 @@ func newRecordReader(c connection, codec records.Codec) *recordReader {
 // it grows with every call. The records of a batch may have most bytes.
 func (c *recordReader) fetch(
 	ctx context.Context, t kadm.TopicDetail, partition int32, wanted span, most int,
-) (records []client.Record, next int64, err error) {
+) (records []fetch.Record, next int64, err error) {
 	if permits.LacksOnTopic(ctx, kmsg.ACLOperationRead, t.Topic) {
 		return nil, wanted.from, kerr.TopicAuthorizationFailed
 	}
@@ -44,14 +43,14 @@ func (c *recordReader) fetch(
 	case <-ctx.Done():
 		return nil, wanted.from, ctx.Err()
 	}
-	reader := c.NewReader(t, client.ReadMarked)
+	reader := fetch.NewReader(c.Client, t, fetch.ReadMarked)
 	limited := newUnpacker(ctx, most)
-	reader.Decompressor, most = limited, limited.most
+	reader.Decompress, most = limited.decompress, limited.most
 	chunk := reader.Fetch(ctx,
-		client.Span{Partition: partition, Begin: wanted.begin, From: wanted.from, To: wanted.to, End: wanted.end})
-	if errors.Is(chunk.Err, client.ErrResponseTooLarge) {
+		fetch.Span{Partition: partition, Begin: wanted.begin, From: wanted.from, To: wanted.to, End: wanted.end})
+	if errors.Is(chunk.Err, fetch.ErrResponseTooLarge) {
 		chunk.Err = &tooLarge{error: chunk.Err, most: responseLimit()}
-	} else if _, ok := errors.AsType[*kgo.ErrDecompressTooLarge](chunk.Err); ok {
+	} else if errors.Is(chunk.Err, record.ErrTooLarge) {
 		chunk.Err = &tooLarge{error: chunk.Err, most: most}
 	}
 	return chunk.Records, chunk.Next, chunk.Err
@@ -71,24 +70,18 @@ func newUnpacker(ctx context.Context, most int) *unpacker {
 	return &unpacker{ctx: ctx, most: min(most, memory.TotalBytes()), memory: memory}
 }
 
-// Decompress implements kgo.Decompressor.
-func (u *unpacker) Decompress(src []byte, codec kgo.CompressionCodecType) ([]byte, error) {
-	if codec == kgo.CodecNone {
-		return src, nil
-	}
+// decompress is a fetch.Reader.Decompress.
+func (u *unpacker) decompress(b record.Batch) ([]byte, error) {
 	most := u.most
-	if codec == kgo.CodecSnappy {
+	if b.Codec() == record.Snappy {
 		most = maxUnpacked // a stream can read only what Java has compressed with it
 	}
-	unpack := func(dst []byte, most int) ([]byte, error) { return record.Codec(codec).Decompress(dst, src, most) }
+	unpack := func(dst []byte, most int) ([]byte, error) { return b.Codec().Decompress(dst, b.Body(), most) }
 	measure := func(out []byte) int { return len(out) }
 	out, err := u.memory.Unpack(most, record.ErrTooLarge, measure, unpack)
 	// With much in earlier batches, it would wait for itself. The reader returns those, and fetches again.
 	for errors.Is(err, httpmemory.ErrBusy) && u.held <= u.memory.TotalBytes()/4 && u.ctx.Err() == nil {
 		out, err = u.memory.Unpack(most, record.ErrTooLarge, measure, unpack)
-	}
-	if errors.Is(err, record.ErrTooLarge) {
-		return nil, kgo.ErrMaxDecompress
 	}
 	u.held += len(out)
 	return out, err

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"weir/client"
+	"weir/client/peek"
 	"weir/internal/report/findings"
 	"weir/internal/report/grouphistory"
 )
@@ -198,7 +199,7 @@ func (s *Console) group(k *cluster, r *http.Request, f form) (*page, error) {
 	p := &groupPage{form: f, Name: name, State: group.State, Topics: lag.Topics(), lagView: viewLag(lag)}
 	p.Settings = hasSettings(group.Type) && k.linksGroupConfigs(r.Context(), group)
 	p.Active = !slices.Contains([]string{"", "Empty", "Dead"}, group.State)
-	if p.OldestUnread, err = k.FindOldestUnread(r.Context(), lag); err != nil {
+	if p.OldestUnread, err = peek.FindOldestUnread(r.Context(), k.Client, lag); err != nil {
 		p.AgeUnknown = safeText(err.Error())
 	}
 	if p.Rebalances, err = k.Rebalances(r.Context(), name); err != nil {

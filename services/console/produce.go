@@ -20,7 +20,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"weir/client"
+	"weir/client/peek"
 	"weir/internal/report/partitioner"
 	"weir/schema/records"
 	"weir/schema/serializer"
@@ -322,7 +322,7 @@ func (c *recordReader) place(
 
 // sampleKeys samples a topic within the memory for reads.
 func (c *recordReader) sampleKeys(ctx context.Context, t kadm.TopicDetail) *partitioner.Sample {
-	ctx, cancel := context.WithTimeout(ctx, client.SampleTime)
+	ctx, cancel := context.WithTimeout(ctx, peek.SampleTime)
 	defer cancel()
 	select {
 	case c.reads <- struct{}{}:
@@ -330,7 +330,5 @@ func (c *recordReader) sampleKeys(ctx context.Context, t kadm.TopicDetail) *part
 	case <-ctx.Done():
 		return partitioner.NewSample(0)
 	}
-	reader := c.NewReader(t, client.ReadUncommitted)
-	reader.Decompressor = newUnpacker(ctx, maxOne)
-	return reader.SampleKeys(ctx)
+	return peek.SampleKeys(ctx, c.Client, t, newUnpacker(ctx, maxOne).decompress)
 }

@@ -6,11 +6,11 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"weir/client"
+	"weir/client/peek"
 	"weir/internal/report/partitioner"
 )
 
-func init() { client.SampleTime = patience } // the machine may be busy
+func init() { peek.SampleTime = patience } // the machine may be busy
 
 func TestWritersFollowThePartitioner(t *testing.T) {
 	s := start(t)

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"weir/client"
+	"weir/client/fetch"
 	"weir/schema/records"
 )
 
@@ -41,7 +42,7 @@ type recordPage struct {
 	Partition  int32
 	Offset     int64
 	Time       time.Time
-	State      client.TxnState
+	State      fetch.TxnState
 	Key, Value content
 	Headers    []header
 	First, End int64
@@ -222,7 +223,7 @@ func position(r *http.Request) (partition int32, offset int64, err error) {
 }
 
 // find returns the record that an address names, and the offsets that its partition has.
-func (c *recordReader) find(r *http.Request) (t kadm.TopicDetail, found *client.Record, first, end int64, err error) {
+func (c *recordReader) find(r *http.Request) (t kadm.TopicDetail, found *fetch.Record, first, end int64, err error) {
 	partition, offset, err := position(r)
 	if err != nil {
 		return t, nil, 0, 0, err
@@ -233,7 +234,7 @@ func (c *recordReader) find(r *http.Request) (t kadm.TopicDetail, found *client.
 	if _, ok := t.Partitions[partition]; !ok {
 		return t, nil, 0, 0, notFound("Topic %s has no partition %d.", t.Topic, partition)
 	}
-	b := c.NewReader(t, client.ReadMarked).Bounds(r.Context(), []int32{partition}, time.Time{}, 0)[partition]
+	b := fetch.NewReader(c.Client, t, fetch.ReadMarked).Bounds(r.Context(), []int32{partition}, time.Time{}, 0)[partition]
 	if b.Err != nil {
 		return t, nil, 0, 0, partitionError(client.TopicPartition{Topic: t.Topic, Partition: partition}, b.Err)
 	}

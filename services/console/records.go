@@ -17,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/client"
+	"weir/client/fetch"
 	"weir/client/where"
 	"weir/internal/report/permits"
 )
@@ -116,7 +117,7 @@ func (p *recordsPage) MostSaved() int { return savedRecords }
 
 // HasUnsaved reports whether the page shows records that the file leaves out.
 func (p *recordsPage) HasUnsaved() bool {
-	return slices.ContainsFunc(p.Rows, func(r row) bool { return r.TooLarge || r.State != client.Committed })
+	return slices.ContainsFunc(p.Rows, func(r row) bool { return r.TooLarge || r.State != fetch.Committed })
 }
 
 // Found returns the number of records of the page that match the query. The others are too large to

@@ -16,6 +16,7 @@ import (
 	"weir/client"
 	"weir/client/redrive"
 	"weir/client/where"
+	"weir/protocol/record"
 )
 
 const (
@@ -88,7 +89,7 @@ func (c *cluster) redriveOptions(ctx context.Context, r *http.Request) (o redriv
 	return redrive.Options{Source: t.Topic, To: strings.TrimSpace(typed.Get("to")), Where: filter,
 		DryRun: typed.Get("action") != "return",
 		Again:  typed.Get("again") != "", AllowMissingPaths: typed.Get("allow-missing-paths") != "",
-		Decompressor: func() kgo.Decompressor { return newUnpacker(ctx, maxUnpacked) },
+		Decompressor: func() func(record.Batch) ([]byte, error) { return newUnpacker(ctx, maxUnpacked).decompress },
 		Decode: func(ctx context.Context, r *kgo.Record) (where.Record, error) {
 			return filter.Decode(ctx, c.records.codec, r)
 		}}, nil

@@ -1,6 +1,7 @@
 package console
 
 import (
+	"bufio"
 	"cmp"
 	"context"
 	"errors"
@@ -11,9 +12,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"weir/client"
+	"weir/client/fetch"
 	"weir/client/jsonline"
 	"weir/internal/net/httpmemory"
+	"weir/protocol/record"
 	"weir/schema/records"
 )
 
@@ -51,6 +53,9 @@ func (s *Console) saveRecords(k *cluster, w http.ResponseWriter, r *http.Request
 	}
 	work.time = savingTime
 	work.budget = int64(httpmemory.Scale(savingBytes))
+	for _, c := range work.cursors {
+		c.chunk = max(c.chunk, int64(savedRecords/len(work.cursors)))
+	}
 	if work.newest {
 		if err := work.turnRound(ctx); err != nil {
 			s.render(w, k, failed(cmp.Or(revocation(ctx), namePermission(r, err))))
@@ -70,16 +75,16 @@ func (s *Console) saveRecords(k *cluster, w http.ResponseWriter, r *http.Request
 // awaitTransactions waits for the transactions that are open in the offsets of a file. It fails if one of them
 // still hides a committed transaction's records that the file should have.
 func (s *scan) awaitTransactions(ctx context.Context) error {
-	bounds, from := map[int32]client.Bounds{}, map[int32]int64{}
+	bounds, from := map[int32]fetch.Bounds{}, map[int32]int64{}
 	for _, c := range s.cursors {
 		if s.newest {
-			bounds[c.partition] = client.Bounds{Stable: c.stable, End: c.next}
+			bounds[c.partition] = fetch.Bounds{Stable: c.stable, End: c.next}
 		} else if c.next < c.end {
-			bounds[c.partition], from[c.partition] = client.Bounds{Stable: c.stable, End: c.end}, c.next
+			bounds[c.partition], from[c.partition] = fetch.Bounds{Stable: c.stable, End: c.end}, c.next
 		}
 	}
-	reader := s.NewReader(s.topic, client.ReadCommitted)
-	reader.AwaitStable(ctx, bounds, time.Now().Add(client.StableWait))
+	reader := fetch.NewReader(s.Client, s.topic, fetch.ReadCommitted)
+	reader.AwaitStable(ctx, bounds, time.Now().Add(fetch.StableWait))
 	for partition, b := range bounds {
 		hidden, err := s.findHidden(ctx, reader, partition, b, from[partition])
 		if err != nil {
@@ -93,10 +98,10 @@ func (s *scan) awaitTransactions(ctx context.Context) error {
 	return nil
 }
 
-// findHidden is client.Reader.FindHidden within the console's memory. A file never has very large batches, so the
+// findHidden is fetch.Reader.FindHidden within the console's memory. A file never has very large batches, so the
 // search ends at one.
 func (s *scan) findHidden(
-	ctx context.Context, reader *client.Reader, partition int32, b client.Bounds, from int64,
+	ctx context.Context, reader *fetch.Reader, partition int32, b fetch.Bounds, from int64,
 ) (*kgo.Record, error) {
 	select {
 	case s.reads <- struct{}{}:
@@ -104,11 +109,11 @@ func (s *scan) findHidden(
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}
-	reader.Decompressor = newUnpacker(ctx, maxUnpacked)
+	reader.Decompress = newUnpacker(ctx, maxUnpacked).decompress
 	hidden, err := reader.FindHidden(ctx, partition, b, from, func(r *kgo.Record) bool {
 		return r.Attrs.IsTransactional() && (s.match == nil || s.match(r)) // the scan gets the others anyway
 	})
-	if _, isLarge := errors.AsType[*kgo.ErrDecompressTooLarge](err); isLarge || errors.Is(err, client.ErrResponseTooLarge) {
+	if errors.Is(err, record.ErrTooLarge) || errors.Is(err, fetch.ErrResponseTooLarge) {
 		return nil, nil
 	}
 	return hidden, err
@@ -123,7 +128,9 @@ func (s *scan) incomplete() error {
 }
 
 // writeFile writes the records that the search finds. It fails if they are incomplete.
-func (s *scan) writeFile(ctx context.Context, w io.Writer) error {
+func (s *scan) writeFile(ctx context.Context, to io.Writer) error {
+	w := bufio.NewWriterSize(to, 32<<10)
+	defer w.Flush() // fails only if the browser has gone
 	for saved, more := 0, true; more && saved < savedRecords; {
 		s.bytes = 0
 		var rows []row
@@ -169,7 +176,7 @@ func (s *scan) turnRound(ctx context.Context) error {
 			begin = ends[c.partition]
 		}
 		*c = cursor{partition: c.partition, start: begin, end: ends[c.partition], begun: begin, next: begin,
-			chunk: int64(s.limit), err: c.err}
+			chunk: max(ends[c.partition]-begin, 1), err: c.err}
 	}
 	s.newest = false
 	s.encode = encode
@@ -198,7 +205,9 @@ func (c *recordReader) searchFor(ctx context.Context, r *http.Request) (*scan, e
 // encodeRecord returns a record as weir consume --json writes it. A value with a schema is also
 // there in a readable form, as the field decoded.
 func (c *decoder) encodeRecord(ctx context.Context, r *kgo.Record) []byte {
-	found, _ := c.codec.Decode(ctx, r, records.Value)      // the line has the bytes in any case
-	line, _ := jsonline.AppendDownload(nil, r, found.JSON) // fails only for invalid JSON
+	const otherFields = 256
+	found, _ := c.codec.Decode(ctx, r, records.Value) // the line has the bytes in any case
+	line := make([]byte, 0, otherFields+len(found.JSON)+(len(r.Key)+len(r.Value))*4/3)
+	line, _ = jsonline.AppendDownload(line, r, found.JSON) // fails only for invalid JSON
 	return line
 }

@@ -5,12 +5,12 @@ import (
 	"testing"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kgo"
+	"weir/client/fetch"
 
-	"weir/client"
+	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-func init() { client.StableWait = 0 }
+func init() { fetch.StableWait = 0 }
 
 func TestSaveBehindOpenTransaction(t *testing.T) {
 	s := start(t)

@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"weir/client"
+	"weir/client/fetch"
 	"weir/client/redrive"
 	"weir/client/where"
 	"weir/protocol/record"
@@ -73,7 +73,7 @@ type row struct {
 	Key, Value   content
 	Cells        []content // for scan.columns
 	Headers      int
-	State        client.TxnState
+	State        fetch.TxnState
 	TooLarge     bool // the batch of the record is larger than maxResponse
 	isDeadLetter bool
 	encoded      []byte
@@ -221,7 +221,7 @@ func (s *scan) advance(ctx context.Context, c *cursor) {
 	// A batch can begin before the chunk or end after it. All its records are searched, so that the
 	// console decompresses it only once.
 	offset, begin := from, from
-	end, looked := c.end, 0
+	end, looked, keep := c.end, 0, s.limit
 	if s.newest {
 		begin, end = c.start, to
 	}
@@ -245,11 +245,12 @@ func (s *scan) advance(ctx context.Context, c *cursor) {
 		if len(records) > 0 {
 			from = min(from, records[0].Offset)
 		}
-		found = s.pick(ctx, records, found)
+		keep = s.rowsToKeep(c, records)
+		found = s.pick(ctx, records, found, keep)
 		looked += len(records)
 		begin = next
 		offset = next
-		if !s.newest && len(found) >= s.limit {
+		if !s.newest && len(found) >= keep {
 			break
 		}
 	}
@@ -257,9 +258,9 @@ func (s *scan) advance(ctx context.Context, c *cursor) {
 	case !s.newest:
 		c.next = offset
 		c.rows = found
-		if len(found) > s.limit {
-			c.rows = found[:s.limit]
-			c.next = found[s.limit].Offset
+		if len(found) > keep {
+			c.rows = found[:keep]
+			c.next = found[keep].Offset
 		}
 	case offset < to:
 		// The chunk was not read to its end. It is read again when the search goes on.
@@ -267,8 +268,22 @@ func (s *scan) advance(ctx context.Context, c *cursor) {
 		s.looked -= int64(looked)
 		s.lock.Unlock()
 	default:
-		c.keepNewest(found, from, s.limit)
+		c.keepNewest(found, from, keep)
 	}
+}
+
+// rowsToKeep returns how many rows a cursor may hold of records like these. A page needs no more than it shows. A file
+// would have to read the rest of a batch again, so it keeps what fits the cursor's part of the budget.
+func (s *scan) rowsToKeep(c *cursor, records []fetch.Record) int {
+	if s.encode == nil || len(records) == 0 {
+		return s.limit
+	}
+	const rowBytes, expansion = 512, 2 // a row with its line's other fields, and Base64 with a decoded copy
+	bytes := 0
+	for _, r := range records {
+		bytes += rowBytes + expansion*(len(r.Key)+len(r.Value))
+	}
+	return max(s.limit, min(int(c.chunk), int(s.budget)/len(s.cursors)/(bytes/len(records))))
 }
 
 // keepNewest keeps the last rows of a chunk that begins at the offset from, in reverse order.
@@ -282,22 +297,23 @@ func (c *cursor) keepNewest(found []row, from int64, limit int) {
 	c.rows = found
 }
 
-// pick appends the records that the filter lets through. If they are more than a page shows, it
+// pick appends the records that the filter lets through. If they are more than keep, it
 // appends one more than that, so that the caller notices.
-func (s *scan) pick(ctx context.Context, records []client.Record, found []row) []row {
+func (s *scan) pick(ctx context.Context, records []fetch.Record, found []row, keep int) []row {
 	bytes := int64(0)
-	var fit []client.Record
+	fit := make([]fetch.Record, 0, len(records))
 	for _, r := range records {
 		bytes += int64(len(r.Key) + len(r.Value))
-		if (s.encode == nil || r.State == client.Committed) && (s.match == nil || s.match(r.Record)) {
+		if (s.encode == nil || r.State == fetch.Committed) && (s.match == nil || s.match(r.Record)) {
 			fit = append(fit, r)
 		}
 	}
-	if more := len(fit) - s.limit - 1; more > 0 && s.newest {
+	if more := len(fit) - keep - 1; more > 0 && s.newest {
 		fit = fit[more:]
 	} else if more > 0 {
-		fit = fit[:s.limit+1]
+		fit = fit[:keep+1]
 	}
+	found = slices.Grow(found, len(fit))
 	for _, r := range fit {
 		if s.encode != nil {
 			w := row{Partition: r.Partition, Offset: r.Offset, Time: r.Timestamp, encoded: s.encode(r.Record)}
@@ -331,7 +347,7 @@ type tooLarge struct {
 	most  int          // bytes that it would load
 	batch record.Batch // the header, after measure
 	time  time.Time    // of the newest record
-	state client.TxnState
+	state fetch.TxnState
 }
 
 // measure reads the header of the batch, which has the record at an offset.

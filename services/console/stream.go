@@ -21,7 +21,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/client"
+	"weir/client/fetch"
 	"weir/protocol/record"
 )
 
@@ -31,7 +31,7 @@ type stream struct {
 	conn     net.Conn
 	response *bufio.Reader    // the response
 	batch    record.Batch     // the header
-	state    client.TxnState  // of the batch's records
+	state    fetch.TxnState   // of the batch's records
 	stored   io.LimitedReader // what is left of the batch after its header
 	crc      hash.Hash32      // of what was read of the batch
 	body     io.Closer        // the decompressor of the batch
@@ -139,7 +139,7 @@ func (c *recordReader) visitIsolated(
 		return err
 	}
 	defer copied.Close()
-	req := c.NewReader(t, client.ReadMarked).FetchRequest([]client.Span{{Partition: partition, From: offset}},
+	req := fetch.NewReader(c.Client, t, fetch.ReadMarked).FetchRequest([]fetch.Span{{Partition: partition, From: offset}},
 		committed, 0)
 	_, err = copied.Broker(int(t.Partitions[partition].Leader)).Request(ctx, req)
 	select {
@@ -237,9 +237,9 @@ func (s *stream) begin(version int32, committed bool) error {
 	switch first, ok := aborted[s.batch.ProducerID()]; {
 	case !s.batch.Transactional():
 	case !committed:
-		s.state = client.Uncommitted
+		s.state = fetch.Uncommitted
 	case ok && first <= s.batch.BaseOffset():
-		s.state = client.Aborted
+		s.state = fetch.Aborted
 	}
 	return err
 }

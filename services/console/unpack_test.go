@@ -1,6 +1,7 @@
 package console
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"net/http"
@@ -10,11 +11,15 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kgo"
-
 	"weir/internal/net/httpmemory"
 	"weir/protocol/record"
 )
+
+func packedBatch(value []byte) record.Batch {
+	b := record.Builder{Codec: record.Gzip}
+	b.Add(1, nil, value)
+	return b.Bytes()
+}
 
 // The batches of one response can exceed the memory.
 func TestUnpackingDoesNotWaitForItself(t *testing.T) {
@@ -23,11 +28,11 @@ func TestUnpackingDoesNotWaitForItself(t *testing.T) {
 			ctx, cancel := context.WithTimeout(r.Context(), 5*time.Second)
 			defer cancel()
 			u := unpacker{ctx: ctx, most: maxOne, memory: httpmemory.FromContext(ctx).Unpacked()}
-			packed := record.Gzip.Compress(nil, make([]byte, 1<<20), record.DefaultLevel)
+			packed := packedBatch(make([]byte, 1<<20))
 			var batches [6][]byte
 			var err error
 			for i := range batches {
-				batches[i], err = u.Decompress(packed, kgo.CodecGzip)
+				batches[i], err = u.decompress(packed)
 			}
 			if !errors.Is(err, httpmemory.ErrBusy) || ctx.Err() != nil {
 				t.Errorf("the last batch: %v; the request: %v", err, ctx.Err())
@@ -47,12 +52,12 @@ func TestUnpackingWaits(t *testing.T) {
 				t.Fatal(err)
 			}
 			time.AfterFunc(5*time.Second, func() { memory.Release(all) })
-			packed := record.Gzip.Compress(nil, []byte("text"), record.DefaultLevel)
+			packed := packedBatch([]byte("text"))
 			u := unpacker{ctx: r.Context(), most: maxOne, memory: memory}
-			extra, _ := u.Decompress(record.Gzip.Compress(nil, []byte("outside the pool"), record.DefaultLevel), kgo.CodecGzip)
+			extra, _ := u.decompress(packedBatch([]byte("outside the pool")))
 			defer runtime.KeepAlive(extra)
-			got, err := u.Decompress(packed, kgo.CodecGzip)
-			if err != nil || string(got) != "text" {
+			got, err := u.decompress(packed)
+			if err != nil || !bytes.Contains(got, []byte("text")) {
 				t.Errorf("%q, %v", got, err)
 			}
 		})).ServeHTTP(httptest.NewRecorder(), httptest.NewRequest("GET", "/", nil))

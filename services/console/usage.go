@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/client"
+	"weir/client/fetch"
 	"weir/internal/report/permits"
 )
 
@@ -199,7 +200,7 @@ const (
 
 // readSample looks at the newest records of a topic. It returns nil if it can read none.
 func (c *recordReader) readSample(
-	ctx context.Context, detail kadm.TopicDetail, bounds map[int32]client.Bounds,
+	ctx context.Context, detail kadm.TopicDetail, bounds map[int32]fetch.Bounds,
 ) *sample {
 	s := &sample{}
 	byKey := map[string]*keyUse{}

@@ -7,7 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"weir/client"
+	"weir/client/peek"
 	keyed "weir/internal/report/partitioner"
 )
 
@@ -32,7 +32,7 @@ func (p *Producer) checkKeys(r *kgo.Record) {
 	go func() {
 		defer done()
 		defer isSampling.Store(false)
-		if text := client.SampleKeys(p.Client.Context(), p.Client, topic).Warning(keyed.Java, topic); text != "" {
+		if text := peek.SampleKeysAs(p.Client.Context(), p.Client, topic).Warning(keyed.Java, topic); text != "" {
 			p.Log.Warn(text + ". The REST proxy always uses Java's: specify each record's partition")
 		}
 	}()

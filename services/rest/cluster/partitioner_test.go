@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"weir/broker/brokertest"
-	"weir/client"
+	"weir/client/peek"
 	keyed "weir/internal/report/partitioner"
 	"weir/internal/testkit/testwait"
 )
@@ -92,8 +92,8 @@ type lines chan string
 func (l lines) Write(line []byte) (int, error) { l <- string(line); return len(line), nil }
 
 func TestLogsAnotherPartitioner(t *testing.T) {
-	defer func(before time.Duration) { client.SampleTime = before }(client.SampleTime)
-	client.SampleTime = time.Minute // the machine may be busy
+	defer func(before time.Duration) { peek.SampleTime = before }(peek.SampleTime)
+	peek.SampleTime = time.Minute // the machine may be busy
 	b := brokertest.Start(t, brokertest.Set("num.partitions", "6"))
 	reads := brokertest.Control(t, b).Inject(brokertest.Fault{Keys: []string{"Fetch", "ListOffsets"}, Count: true})
 	p, err := NewProducer([]kgo.Opt{kgo.SeedBrokers(b.Addr())})

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"weir/client"
+	"weir/client/fetch"
 	"weir/client/jsonline"
 	"weir/internal/text/quantity"
 	"weir/schema/records"
@@ -71,14 +72,14 @@ func Consume(ctx context.Context, o Options, s Streams, what Reading) error {
 		progress = fmt.Sprintf("%d of %s", r.formatted, quantity.Of(*what.Count, "record"))
 	}
 	text := fmt.Sprintf("--timeout %v has expired after %s, so the output is incomplete", what.Timeout, progress)
-	if errors.Is(err, client.ErrCaughtUp) || err.Error() == ctx.Err().Error() {
+	if errors.Is(err, fetch.ErrCaughtUp) || err.Error() == ctx.Err().Error() {
 		return errors.New(text)
 	}
 	return fmt.Errorf("%s: %s", text, strings.TrimSuffix(err.Error(), "\n"+ctx.Err().Error()))
 }
 
 func (r *reader) run(ctx context.Context, o Options, s Streams) error {
-	c, err := Connect(ctx, o, s)
+	c, err := Connect(ctx, o, s, client.RecycleFetches())
 	if err != nil {
 		return errors.Join(err, ctx.Err())
 	}
@@ -126,7 +127,7 @@ func (r *reader) run(ctx context.Context, o Options, s Streams) error {
 	case what.Last != nil:
 		err = r.readLast(ctx, ranges, *what.Last)
 	default:
-		err = r.read(ctx, ranges, client.Stream{Follow: what.Follow, ByTime: !what.Unordered}, r.format)
+		err = r.read(ctx, ranges, fetch.Stream{Follow: what.Follow, ByTime: !what.Unordered}, r.format)
 	}
 	if err = errors.Join(r.unread, err); err == nil && (what.Timeout == 0 || r.isCut) {
 		err = ctx.Err()
@@ -154,14 +155,14 @@ func (r *reader) run(ctx context.Context, o Options, s Streams) error {
 }
 
 // deniedPartition returns the first partition in a tree of errors that the user may not read, or nil.
-func deniedPartition(err error) *client.PartitionError {
+func deniedPartition(err error) *fetch.PartitionError {
 	if joined, ok := err.(interface{ Unwrap() []error }); ok {
 		all := joined.Unwrap()
 		if i := slices.IndexFunc(all, client.IsDenied); i >= 0 {
 			return deniedPartition(all[i])
 		}
 	}
-	p, _ := errors.AsType[*client.PartitionError](err)
+	p, _ := errors.AsType[*fetch.PartitionError](err)
 	return p
 }
 
@@ -199,13 +200,16 @@ type reader struct {
 	toTerminal bool // asking the system for each record would take longer than printing it
 }
 
+// writeSize is how much text is written at a time. It fits a pipe, and the CPU's cache.
+const writeSize = 64 << 10
+
 // lookAgain is how often Consume looks for new partitions of a topic that it follows.
 var lookAgain = 10 * time.Second
 
 // read passes the records in ranges to take, and writes what take has formatted. With stream.Follow, it
 // continues at their ends.
 func (r *reader) read(
-	ctx context.Context, ranges []client.TopicRanges, stream client.Stream, take func(*kgo.Record) error,
+	ctx context.Context, ranges []fetch.TopicRanges, stream fetch.Stream, take func(*kgo.Record) error,
 ) error {
 	stream.Timeout = r.silence
 	if len(r.what.Partitions) == 0 {
@@ -220,23 +224,30 @@ func (r *reader) read(
 		r.skipped = cmp.Or(r.skipped, err)
 	}
 	stream.Refetching = func() {
-		stream.Warn("to merge these partitions by time within its memory, the command fetches batches repeatedly; --unordered is faster")
+		stream.Warn("these partitions exceed the memory for a merge by time, and the temporary directory has no space for them, " +
+			"so the command fetches batches repeatedly; set TMPDIR, or add --unordered")
 	}
-	stream.Take = func(c client.Chunk) (more bool, err error) {
-		r.aborted += c.Aborted
-		for i := 0; i < len(c.Records) && !r.enough && err == nil; i++ {
-			if record := c.Records[i].Record; r.selects(ctx, record) {
-				err = take(record)
-			}
+	var failure error
+	stream.Take = func(record *kgo.Record) bool {
+		if r.selects(ctx, record) {
+			failure = take(record)
 		}
-		err = errors.Join(err, r.write())
-		if stream.Follow && len(c.Records) == 0 && c.Next >= c.Stable && r.records > 0 {
-			r.warnHints() // the reader has caught up, and may never end
+		if len(r.text) >= writeSize {
+			failure = errors.Join(failure, r.write())
 		}
-		return !r.enough, err
+		return failure == nil && !r.enough
 	}
-	err := client.StreamTopics(ctx, ranges, stream)
-	if r.what.Timeout > 0 && r.what.Count == nil && !r.isCut && errors.Is(err, client.ErrCaughtUp) {
+	stream.Pause = func(p fetch.Progress) bool {
+		r.aborted += p.Aborted
+		failure = errors.Join(failure, r.write())
+		if stream.Follow && p.IsCaughtUp && r.records > 0 {
+			r.warnHints() // the reader may never end
+		}
+		return failure == nil && !r.enough
+	}
+	err := fetch.StreamTopics(ctx, ranges, stream)
+	err = errors.Join(err, failure)
+	if r.what.Timeout > 0 && r.what.Count == nil && !r.isCut && errors.Is(err, fetch.ErrCaughtUp) {
 		return nil // the timeout is the only end that such a read can have
 	}
 	return err
@@ -304,9 +315,10 @@ func (r *reader) format(record *kgo.Record) (err error) {
 	}
 	r.formatted++
 	if r.enough = r.what.Count != nil && r.formatted == *r.what.Count; r.enough && r.what.Last == nil {
+		last := fetch.Detach(record)
 		r.isBeforeLimit = func(other *kgo.Record) bool {
-			isSamePartition := other.Topic == record.Topic && other.Partition == record.Partition
-			return !isSamePartition && other.Timestamp.Before(record.Timestamp)
+			isSamePartition := other.Topic == last.Topic && other.Partition == last.Partition
+			return !isSamePartition && other.Timestamp.Before(last.Timestamp)
 		}
 	}
 	return nil

@@ -13,12 +13,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"weir/broker/brokertest"
-	"weir/client"
+	"weir/client/fetch"
 	"weir/internal/testkit/testwait"
 	"weir/schema/serializer"
 )
 
-func init() { client.StableWait = 0 }
+func init() { fetch.StableWait = 0 }
 
 // read is consume for a command that may fail.
 func (s shell) read(what Reading) (records, warnings string, err error) {
@@ -109,8 +109,8 @@ func TestConsumeLimitsBesideOpenTransaction(t *testing.T) {
 
 // At every moment, a transaction is open with a committed record behind it.
 func TestConsumeDuringContinuousTransactions(t *testing.T) {
-	defer func(old time.Duration) { client.StableWait = old }(client.StableWait)
-	client.StableWait = time.Minute
+	defer func(old time.Duration) { fetch.StableWait = old }(fetch.StableWait)
+	fetch.StableWait = time.Minute
 	sh := shell{t, Options{Server: brokertest.Start(t).Addr()}}
 	sh.create("t", 1)
 	older, newer, plain := sh.transaction("a", "x"), sh.transaction("b", "x"), sh.client()

@@ -10,16 +10,17 @@ import (
 	"time"
 
 	"weir/client"
+	"weir/client/fetch"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
 // readLast prints the newest records of all ranges together, by their time. With Follow, it
 // continues at the ends.
-func (r *reader) readLast(ctx context.Context, topics []client.TopicRanges, size int) error {
+func (r *reader) readLast(ctx context.Context, topics []fetch.TopicRanges, size int) error {
 	t := newTail(size)
-	keep := func(record *kgo.Record) error { return t.add(detach(record)) }
-	before := make([]map[int32]client.Range, len(topics)) // what has not been read yet
+	keep := func(record *kgo.Record) error { return t.add(fetch.Detach(record)) }
+	before := make([]map[int32]fetch.Range, len(topics)) // what has not been read yet
 	for i, topic := range topics {
 		before[i] = maps.Clone(topic.Ranges)
 	}
@@ -27,24 +28,24 @@ func (r *reader) readLast(ctx context.Context, topics []client.TopicRanges, size
 	// records is followed by one that begins earlier.
 	var unread error // the records that could be read are printed before it
 	for reach := int64(size); unread == nil; reach = 4*reach + 100 {
-		var passes []client.TopicRanges
+		var passes []fetch.TopicRanges
 		for i, topic := range topics {
-			pass := map[int32]client.Range{}
+			pass := map[int32]fetch.Range{}
 			for p, s := range before[i] {
 				if t.counts[client.TopicPartition{Topic: r.topics[i], Partition: p}] < size && s.From < s.To {
-					pass[p] = client.Range{From: max(s.From, s.To-reach), To: s.To}
-					before[i][p] = client.Range{From: s.From, To: pass[p].From}
+					pass[p] = fetch.Range{From: max(s.From, s.To-reach), To: s.To}
+					before[i][p] = fetch.Range{From: s.From, To: pass[p].From}
 				}
 			}
 			if len(pass) > 0 {
-				passes = append(passes, client.TopicRanges{Reader: topic.Reader, Ranges: pass})
+				passes = append(passes, fetch.TopicRanges{Reader: topic.Reader, Ranges: pass})
 			}
 		}
 		if len(passes) == 0 {
 			break
 		}
 		t.begin()
-		if unread = r.read(ctx, passes, client.Stream{}, keep); ctx.Err() != nil {
+		if unread = r.read(ctx, passes, fetch.Stream{}, keep); ctx.Err() != nil {
 			return cmp.Or(unread, ctx.Err())
 		}
 	}
@@ -59,20 +60,10 @@ func (r *reader) readLast(ctx context.Context, topics []client.TopicRanges, size
 	}
 	for _, topic := range topics {
 		for p, s := range topic.Ranges {
-			topic.Ranges[p] = client.Range{From: s.To}
+			topic.Ranges[p] = fetch.Range{From: s.To}
 		}
 	}
-	return r.read(ctx, topics, client.Stream{Follow: true}, r.format)
-}
-
-// detach copies a record. Otherwise, it would keep its whole batch or fetch response in memory.
-func detach(r *kgo.Record) *kgo.Record {
-	c := &kgo.Record{Topic: r.Topic, Partition: r.Partition, Offset: r.Offset, Timestamp: r.Timestamp,
-		Key: slices.Clone(r.Key), Value: slices.Clone(r.Value)}
-	for _, h := range r.Headers {
-		c.Headers = append(c.Headers, kgo.RecordHeader{Key: strings.Clone(h.Key), Value: slices.Clone(h.Value)})
-	}
-	return c
+	return r.read(ctx, topics, fetch.Stream{Follow: true}, r.format)
 }
 
 // tail keeps the newest records of several partitions. It reads each partition in passes, of which

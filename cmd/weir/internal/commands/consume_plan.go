@@ -9,24 +9,25 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"weir/client"
+	"weir/client/fetch"
 	"weir/internal/sys/steady"
 )
 
 // isolation returns the isolation.level of the client's file. Unlike in Kafka's consumer, the
 // default is read_committed.
-func (s *Session) isolation() (client.Isolation, error) {
+func (s *Session) isolation() (fetch.Isolation, error) {
 	switch level := s.settings["isolation.level"]; strings.ToLower(level) {
 	case "", "read_committed":
-		return client.ReadCommitted, nil
+		return fetch.ReadCommitted, nil
 	case "read_uncommitted":
-		return client.ReadUncommitted, nil
+		return fetch.ReadUncommitted, nil
 	default:
 		return 0, fmt.Errorf("%s: isolation.level must be read_committed or read_uncommitted, not %q", s.Config, level)
 	}
 }
 
 // plan returns what to read of each topic, and notes what cannot be read.
-func (r *reader) plan(ctx context.Context) (all []client.TopicRanges, err error) {
+func (r *reader) plan(ctx context.Context) (all []fetch.TopicRanges, err error) {
 	isolation, err := r.isolation()
 	if err != nil {
 		return nil, err
@@ -38,8 +39,8 @@ func (r *reader) plan(ctx context.Context) (all []client.TopicRanges, err error)
 		}
 	}
 	// Topics that exist come first: a wait for the others must not move their end offsets.
-	all = make([]client.TopicRanges, len(r.topics))
-	bounds := make([]map[int32]client.Bounds, len(r.topics))
+	all = make([]fetch.TopicRanges, len(r.topics))
+	bounds := make([]map[int32]fetch.Bounds, len(r.topics))
 	for isFirst := true; ; isFirst = false {
 		var missing error
 		for i, name := range r.topics {
@@ -74,20 +75,20 @@ func (r *reader) plan(ctx context.Context) (all []client.TopicRanges, err error)
 
 // planTopic also returns the bounds of the partitions in which an open transaction shortens the range.
 func (r *reader) planTopic(
-	ctx context.Context, topic kadm.TopicDetail, partitions []int32, isolation client.Isolation, from int64,
-) (_ client.TopicRanges, held map[int32]client.Bounds) {
-	reader := r.NewReader(topic, isolation)
+	ctx context.Context, topic kadm.TopicDetail, partitions []int32, isolation fetch.Isolation, from int64,
+) (_ fetch.TopicRanges, held map[int32]fetch.Bounds) {
+	reader := fetch.NewReader(r.Client, topic, isolation)
 	bounds := reader.Bounds(ctx, partitions, r.what.Since, r.timeout)
-	ranges, held := map[int32]client.Range{}, map[int32]client.Bounds{}
+	ranges, held := map[int32]fetch.Range{}, map[int32]fetch.Bounds{}
 	for _, p := range partitions {
 		b := bounds[p]
 		if b.Err != nil {
-			r.unread = errors.Join(r.unread, &client.PartitionError{
+			r.unread = errors.Join(r.unread, &fetch.PartitionError{
 				TopicPartition: client.TopicPartition{Topic: topic.Topic, Partition: p}, Offset: -1, Err: b.Err})
 			continue
 		}
 		end := b.End
-		if isolation == client.ReadCommitted {
+		if isolation == fetch.ReadCommitted {
 			end = b.Stable
 		}
 		first := max(b.Since, min(from, b.End))
@@ -96,12 +97,12 @@ func (r *reader) planTopic(
 		} else if from == endOffset {
 			first = b.End
 		}
-		ranges[p] = client.Range{From: first, To: max(first, end)}
+		ranges[p] = fetch.Range{From: first, To: max(first, end)}
 		if ranges[p].To < b.End {
 			held[p] = b
 		}
 		r.partitions++
 		r.isPartial = r.isPartial || first > b.Start || r.what.StableOnly && end < b.End
 	}
-	return client.TopicRanges{Reader: reader, Ranges: ranges}, held
+	return fetch.TopicRanges{Reader: reader, Ranges: ranges}, held
 }

@@ -11,14 +11,15 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"weir/client"
+	"weir/client/fetch"
 	"weir/internal/text/doubt"
 )
 
 // heldPartition is a partition whose range ends at an open transaction, before its end offset.
 type heldPartition struct {
 	client.TopicPartition
-	reader *client.Reader
-	bounds client.Bounds
+	reader *fetch.Reader
+	bounds fetch.Bounds
 	from   int64 // the first offset that is not read
 }
 
@@ -28,12 +29,12 @@ func (h *heldPartition) String() string {
 
 // awaitTransactions extends the ranges as far as open transactions end in time, and notes the others.
 // Both slices are in the order of r.topics.
-func (r *reader) awaitTransactions(ctx context.Context, topics []client.TopicRanges, held []map[int32]client.Bounds) {
+func (r *reader) awaitTransactions(ctx context.Context, topics []fetch.TopicRanges, held []map[int32]fetch.Bounds) {
 	isZero := func(limit *int) bool { return limit != nil && *limit == 0 }
 	if r.what.StableOnly || isZero(r.what.Count) || isZero(r.what.Last) && !r.what.Follow {
 		return
 	}
-	wait := client.StableWait
+	wait := fetch.StableWait
 	if deadline, ok := ctx.Deadline(); ok {
 		wait = min(wait, time.Until(deadline)/2) // the read needs time too
 	}
@@ -44,7 +45,7 @@ func (r *reader) awaitTransactions(ctx context.Context, topics []client.TopicRan
 		}
 		for _, p := range slices.Sorted(maps.Keys(held[i])) {
 			b, from := held[i][p], topic.Ranges[p].From
-			topic.Ranges[p] = client.Range{From: from, To: max(from, b.Stable)}
+			topic.Ranges[p] = fetch.Range{From: from, To: max(from, b.Stable)}
 			h := heldPartition{client.TopicPartition{Topic: r.topics[i], Partition: p}, topic.Reader, b, max(from, b.Stable)}
 			if r.what.Follow {
 				r.warn("%v delays the records from there on", &h)

@@ -17,6 +17,7 @@ import (
 	"weir/broker/brokertest"
 	"weir/broker/fault"
 	"weir/client"
+	"weir/client/peek"
 	"weir/internal/report/grouphistory"
 	"weir/internal/testkit/testwait"
 )
@@ -105,7 +106,7 @@ func TestStalledBrokerDoesNotHideOtherAges(t *testing.T) {
 			limit = min(2*limit, time.Minute) // a busy machine needs longer
 			ctx, cancel := context.WithTimeout(ctx, limit)
 			defer cancel()
-			oldest, err := s.Client.FindOldestUnread(ctx, &lag)
+			oldest, err := peek.FindOldestUnread(ctx, s.Client, &lag)
 			isRead = !oldest.IsZero() && err != nil
 			return nil
 		})
@@ -190,7 +191,7 @@ func TestOldestUnreadRecord(t *testing.T) {
 	kafka.Inject(brokertest.Fault{Keys: []string{"Fetch"}, Topic: "t", Error: "CORRUPT_MESSAGE"})
 	sh.session(func(ctx context.Context, s *Session) error {
 		l := &client.GroupLag{Unknown: 1, Partitions: []client.GroupPartition{{Topic: "t", Committed: 2, End: 3, Lag: 1}}}
-		if _, err := s.Client.FindOldestUnread(ctx, l); !errors.Is(err, kerr.CorruptMessage) {
+		if _, err := peek.FindOldestUnread(ctx, s.Client, l); !errors.Is(err, kerr.CorruptMessage) {
 			t.Errorf("got the error %v, want CORRUPT_MESSAGE", err)
 		}
 		return nil

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/client"
+	"weir/client/peek"
 	"weir/internal/report/findings"
 	"weir/internal/report/grouphistory"
 	"weir/internal/text/quantity"
@@ -149,7 +150,7 @@ func (s *Session) Group(ctx context.Context, name string) error {
 		t.title += "; " + doubt
 	}
 	values := map[string]any{"name": name, "state": group.State}
-	oldest, err := s.Client.FindOldestUnread(ctx, l)
+	oldest, err := peek.FindOldestUnread(ctx, s.Client, l)
 	t.title += describeAge(oldest, err == nil && doubt == "")
 	if err != nil {
 		values["oldestUnreadError"] = err.Error()

@@ -12,7 +12,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"weir/client"
+	"weir/client/fetch"
 	"weir/internal/text/quantity"
 )
 
@@ -63,8 +63,8 @@ func (s *Session) partitionsOf(
 // allBounds returns the offsets of partitions, or an error if those of one are unknown after wait.
 func (s *Session) allBounds(
 	ctx context.Context, t kadm.TopicDetail, partitions []int32, since time.Time, wait time.Duration,
-) (map[int32]client.Bounds, error) {
-	bounds := s.NewReader(t, client.ReadUncommitted).Bounds(ctx, partitions, since, wait)
+) (map[int32]fetch.Bounds, error) {
+	bounds := fetch.NewReader(s.Client, t, fetch.ReadUncommitted).Bounds(ctx, partitions, since, wait)
 	for _, p := range partitions {
 		if err := bounds[p].Err; err != nil {
 			return nil, fmt.Errorf("partition %d of topic %s: %w", p, t.Topic, err)

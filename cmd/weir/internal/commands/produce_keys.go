@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"weir/client"
+	"weir/client/peek"
 	"weir/internal/report/partitioner"
 	"weir/internal/text/doubt"
 	"weir/internal/text/quantity"
@@ -69,7 +70,7 @@ func (p *producer) checkPartitionerConfigs() error {
 var choosePartition = doubt.Choice{To: "write to the partition in which consume --json shows the key", Flag: "--partition NUMBER"}
 
 func (p *producer) choosePartitioner(ctx context.Context) {
-	sample := p.NewReader(p.topic, client.ReadUncommitted).SampleKeys(ctx)
+	sample := peek.SampleKeys(ctx, p.Client, p.topic, nil)
 	if p.what.Partitioner = sample.Kind(); p.what.Partitioner != partitioner.Java {
 		p.clear()
 		p.lock.Lock()

@@ -15,13 +15,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"weir/broker/brokertest"
-	"weir/client"
 	"weir/client/jsonline"
+	"weir/client/peek"
 	"weir/internal/report/partitioner"
 	"weir/internal/testkit/testwait"
 )
 
-func init() { client.SampleTime = time.Minute } // the machine may be busy
+func init() { peek.SampleTime = time.Minute } // the machine may be busy
 
 // writeKeys creates a topic with 20 keys of an application, and returns them as lines.
 func (s shell) writeKeys(topic string, k partitioner.Kind) (lines string) {
@@ -100,8 +100,8 @@ func TestProduceWithoutReadDoesNotFetch(t *testing.T) {
 }
 
 func TestProduceDoesNotWaitForTheSample(t *testing.T) {
-	defer func(before time.Duration) { client.SampleTime = before }(client.SampleTime)
-	client.SampleTime = 0
+	defer func(before time.Duration) { peek.SampleTime = before }(peek.SampleTime)
+	peek.SampleTime = 0
 	sh := shell{t, Options{Server: brokertest.Start(t).Addr()}}
 	said := sh.produce(sh.writeKeys("t", partitioner.Librdkafka), Writing{Topic: "t", Tombstone: true})
 	sh.want(said, sh.Server+": 20 records written to topic t\nerror: <nil>")

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/client"
+	"weir/client/peek"
 	"weir/internal/text/quantity"
 )
 
@@ -87,7 +88,7 @@ func (s *Session) offsetChanges(ctx context.Context, r Reset, committed map[clie
 			partitions = append(partitions, client.TopicPartition{Topic: topic, Partition: index})
 		}
 	}
-	to := client.ResetTarget{Since: r.Since, By: r.By}
+	to := peek.ResetTarget{Since: r.Since, By: r.By}
 	if r.To != "" {
 		var err error
 		if to.Offset, err = parseOffset(r.To); err != nil {
@@ -97,7 +98,7 @@ func (s *Session) offsetChanges(ctx context.Context, r Reset, committed map[clie
 			to.Offset = math.MaxInt64
 		}
 	}
-	plan, err := s.PlanReset(ctx, partitions, committed, to, s.timeout)
+	plan, err := peek.PlanReset(ctx, s.Client, partitions, committed, to, s.timeout)
 	changes := make([]offsetChange, len(plan))
 	for i, c := range plan {
 		changes[i] = offsetChange{Topic: c.Topic, Partition: c.Partition}

@@ -1,4 +1,4 @@
-package client
+package peek
 
 import (
 	"cmp"
@@ -9,13 +9,16 @@ import (
 	"sync"
 	"time"
 
+	"weir/client"
+	"weir/client/fetch"
+
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
-
-	"weir/internal/text/quantity"
 )
 
 const (
+	// detailTimeout limits a look that a command can do without.
+	detailTimeout = 5 * time.Second
 	// maxAged limits the partitions from which FindOldestUnread fetches, because the console repeats it.
 	maxAged = 200
 	// agedAtOnce is the number of concurrent fetches from one broker, so a stalled one delays no others.
@@ -25,35 +28,35 @@ const (
 // FindOldestUnread sets OldestUnread of the partitions that have a lag, and returns the oldest of these
 // times, or zero. It fetches one batch of each, which needs the permission Read. An error says why an
 // older record may exist, as does l.Doubt.
-func (c *Client) FindOldestUnread(ctx context.Context, l *GroupLag) (oldest time.Time, err error) {
+func FindOldestUnread(ctx context.Context, c *client.Client, l *client.GroupLag) (oldest time.Time, err error) {
 	ctx, cancel := c.WithTimeout(ctx, detailTimeout)
 	defer cancel()
-	var behind []*GroupPartition
+	var behind []*client.GroupPartition
 	for i := range l.Partitions {
 		if l.Partitions[i].Lag > 0 {
 			behind = append(behind, &l.Partitions[i])
 		}
 	}
 	if len(behind) > maxAged {
-		slices.SortStableFunc(behind, func(a, b *GroupPartition) int { return cmp.Compare(b.Lag, a.Lag) })
+		slices.SortStableFunc(behind, func(a, b *client.GroupPartition) int { return cmp.Compare(b.Lag, a.Lag) })
 		behind, err = behind[:maxAged], fmt.Errorf("only the %d partitions with the highest lag were read", maxAged)
 	}
-	readers := map[string]func() (*Reader, error){}
+	readers := map[string]func() (*fetch.Reader, error){}
 	failures := make([]error, len(behind))
 	var slotsByLeader sync.Map
 	var running sync.WaitGroup
 	for i, p := range behind {
 		if readers[p.Topic] == nil {
-			readers[p.Topic] = sync.OnceValues(func() (*Reader, error) { return c.batchReader(ctx, p.Topic) })
+			readers[p.Topic] = sync.OnceValues(func() (*fetch.Reader, error) { return batchReader(ctx, c, p.Topic) })
 		}
 		reader := readers[p.Topic]
 		running.Go(func() {
 			r, err := reader()
 			if err == nil {
-				found, _ := slotsByLeader.LoadOrStore(r.metadata()[p.Partition].Leader, make(chan struct{}, agedAtOnce))
+				found, _ := slotsByLeader.LoadOrStore(r.Leader(p.Partition), make(chan struct{}, agedAtOnce))
 				slots := found.(chan struct{})
 				slots <- struct{}{}
-				p.OldestUnread, err = r.firstTimestamp(ctx, p.Partition, p.Committed, p.End)
+				p.OldestUnread, err = firstTimestamp(ctx, r, p.Partition, p.Committed, p.End)
 				<-slots
 			}
 			if err != nil {
@@ -72,7 +75,7 @@ func (c *Client) FindOldestUnread(ctx context.Context, l *GroupLag) (oldest time
 
 // batchReader returns a reader that fetches one batch at a time. It checks the permission first,
 // because brokers log each request that they deny.
-func (c *Client) batchReader(ctx context.Context, topic string) (*Reader, error) {
+func batchReader(ctx context.Context, c *client.Client, topic string) (*fetch.Reader, error) {
 	allowed, err := c.TopicOperations(ctx, topic)
 	if err == nil && allowed.Lacks(kmsg.ACLOperationRead) {
 		err = errors.New("the user lacks Read on it")
@@ -84,15 +87,15 @@ func (c *Client) batchReader(ctx context.Context, topic string) (*Reader, error)
 	if err := cmp.Or(err, topics[topic].Err); err != nil {
 		return nil, err
 	}
-	r := c.NewReader(topics[topic], ReadMarked)
-	r.oneBatch = true
+	r := fetch.NewReader(c, topics[topic], fetch.ReadMarked)
+	r.OneBatch = true
 	return r, nil
 }
 
 // firstTimestamp returns the timestamp of the first record in [from, end) that was not aborted, or zero.
-func (r *Reader) firstTimestamp(ctx context.Context, partition int32, from, end int64) (time.Time, error) {
+func firstTimestamp(ctx context.Context, r *fetch.Reader, partition int32, from, end int64) (time.Time, error) {
 	for from < end {
-		chunk := r.Fetch(ctx, Span{partition, from, from, end, end})
+		chunk := r.Fetch(ctx, fetch.Span{Partition: partition, Begin: from, From: from, To: end, End: end})
 		if errors.Is(chunk.Err, kerr.OffsetOutOfRange) { // retention has deleted unread records
 			if b := r.Bounds(ctx, []int32{partition}, time.Time{}, 0)[partition]; b.Err == nil && b.Start > from {
 				from = b.Start
@@ -102,7 +105,7 @@ func (r *Reader) firstTimestamp(ctx context.Context, partition int32, from, end 
 		if chunk.Err != nil {
 			return time.Time{}, chunk.Err
 		}
-		if i := slices.IndexFunc(chunk.Records, func(x Record) bool { return x.State != Aborted }); i >= 0 {
+		if i := slices.IndexFunc(chunk.Records, func(x fetch.Record) bool { return x.State != fetch.Aborted }); i >= 0 {
 			if timestamp := chunk.Records[i].Timestamp; timestamp.UnixMilli() >= 0 {
 				return timestamp.UTC(), nil
 			}
@@ -111,13 +114,4 @@ func (r *Reader) firstTimestamp(ctx context.Context, partition int32, from, end 
 		from = chunk.Next
 	}
 	return time.Time{}, nil
-}
-
-// Age returns the age of a record for people. The clock of its producer may be ahead.
-func Age(timestamp time.Time) string {
-	age := max(time.Since(timestamp), 0).Round(time.Second)
-	if days := age / (24 * time.Hour); days >= 2 {
-		return quantity.Of(int64(days), "day")
-	}
-	return age.String()
 }

@@ -1,4 +1,4 @@
-package client
+package fetch
 
 import (
 	"cmp"
@@ -6,124 +6,14 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"sync"
-	"sync/atomic"
 	"time"
 
+	"weir/client"
+
 	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
-
-// Isolation says which transactional records a Reader returns.
-type Isolation int
-
-const (
-	// ReadCommitted leaves out aborted records, and stops at the last stable offset.
-	ReadCommitted Isolation = iota
-	// ReadUncommitted returns all records.
-	ReadUncommitted
-	// ReadMarked returns all records, with their TxnState.
-	ReadMarked
-)
-
-// Reader is the one reader of topics for people: weir consume, and the console's search and
-// downloads. Bounds finds the offsets of partitions, Fetch reads a part of one, and Stream reads
-// several to their ends. Its invariants:
-//
-//  1. Every partition that was requested has a result or an error. A partition that cannot be read
-//     never looks empty or complete.
-//  2. A position advances only over offsets that a broker has returned, or that are known to have
-//     no records.
-//  3. A response is decoded only until its records have used up their memory, but at least one
-//     batch of it. The rest is fetched again.
-//
-// It is safe for concurrent use.
-type Reader struct {
-	Isolation    Isolation
-	Decompressor kgo.Decompressor
-
-	client   *Client
-	name     string
-	id       [16]byte
-	oneBatch bool // each fetch gets only the first batch
-	size     *fetchSize
-
-	keepsMarkers bool // chunks have the control records too
-
-	throttledUntil atomic.Pointer[time.Time] // nil until a quota has held back records
-
-	mu         sync.Mutex
-	partitions kadm.PartitionDetails // replaced, never changed
-}
-
-// NewReader returns a reader for a topic whose metadata the caller has just read.
-func (c *Client) NewReader(t kadm.TopicDetail, isolation Isolation) *Reader {
-	return &Reader{Isolation: isolation, Decompressor: decompressor{}, client: c, name: t.Topic, id: t.ID,
-		size: newFetchSize(decodedMemory(), decodedBytes), partitions: t.Partitions}
-}
-
-func (r *Reader) metadata() kadm.PartitionDetails {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return r.partitions
-}
-
-// refresh updates the leaders. If that fails, requests keep failing with their own errors.
-func (r *Reader) refresh(ctx context.Context) {
-	ctx, cancel := r.client.WithTimeout(ctx, 2*askAnother)
-	defer cancel()
-	topics, err := r.client.TopicMetadata(ctx, r.name)
-	if t := topics[r.name]; err == nil && t.Err == nil && len(t.Partitions) > 0 {
-		r.mu.Lock()
-		defer r.mu.Unlock()
-		r.partitions = t.Partitions
-	}
-}
-
-// UnreachableError is the error for a request that got no response.
-type UnreachableError struct {
-	Broker int32
-	Err    error
-}
-
-// Error implements error.
-func (e *UnreachableError) Error() string {
-	return fmt.Sprintf("broker %d is unreachable: %v", e.Broker, e.Err)
-}
-
-// Unwrap returns the error of the connection.
-func (e *UnreachableError) Unwrap() error { return e.Err }
-
-// ErrResponseTooLarge is the error for a batch that exceeds kgo.BrokerMaxReadBytes.
-var ErrResponseTooLarge = errors.New("the response is too large")
-
-// request sends a request to a leader once.
-func (r *Reader) request(ctx context.Context, leader int32, req kmsg.Request) (kmsg.Response, error) {
-	resp, err := r.client.Broker(int(leader)).Request(ctx, req)
-	switch {
-	case err == nil:
-		return resp, nil
-	case errors.Is(context.Cause(ctx), errSilent):
-		err = context.Cause(ctx)
-	case strings.Contains(err.Error(), "invalid large response size"): // kgo does not export this error
-		return nil, fmt.Errorf("%w: %w", ErrResponseTooLarge, err)
-	case permanent(err) != nil:
-		return nil, err
-	}
-	return nil, &UnreachableError{leader, err}
-}
-
-// errSilent is the cause of an UnreachableError if a broker accepts connections and does not respond.
-var errSilent = errors.New("no response")
-
-// isRetriable reports whether a partition may be readable later.
-func isRetriable(err error) bool {
-	_, unreachable := errors.AsType[*UnreachableError](err)
-	return unreachable || errors.Is(err, errNoRecords) || kerr.IsRetriable(err) && !errors.Is(err, kerr.CorruptMessage)
-}
 
 // Bounds are the offsets of a partition. Start <= Stable <= End, and Start <= Since <= End.
 type Bounds struct {
@@ -172,7 +62,7 @@ func (r *Reader) Bounds(ctx context.Context, partitions []int32, since time.Time
 		var again []int32
 		for _, p := range partitions {
 			err := all[p].Err
-			_, isOffline := errors.AsType[*OfflineError](err)
+			_, isOffline := errors.AsType[*client.OfflineError](err)
 			_, isUnreachable := errors.AsType[*UnreachableError](err)
 			limit := wait
 			if !isOffline && !isUnreachable {
@@ -202,16 +92,16 @@ func pause(ctx context.Context) bool {
 
 // byLeader groups partitions by their leader, which is -1 for those that are offline.
 func (r *Reader) byLeader(partitions []int32) map[int32][]int32 {
-	details, led := r.metadata(), map[int32][]int32{}
+	led := map[int32][]int32{}
 	for _, p := range partitions {
-		leader := int32(-1)
-		if d, ok := details[p]; ok {
-			leader = d.Leader
-		}
+		leader := r.Leader(p)
 		led[leader] = append(led[leader], p)
 	}
 	return led
 }
+
+// The timestamps of ListOffsets that stand for the start and the end of a log.
+const firstTimestamp, nextTimestamp = -2, -1
 
 // boundsAt lists the offsets one after the other. The end comes before the last stable offset, so
 // that records written in between do not look like an open transaction.
@@ -249,22 +139,22 @@ func (r *Reader) listOffsets(
 	all := make([]kadm.ListedOffset, len(partitions))
 	if leader < 0 {
 		for i, p := range partitions {
-			all[i].Err = WhyOffline(r.metadata()[p])
+			all[i].Err = client.WhyOffline(r.metadata()[p])
 		}
 		return all
 	}
 	if timestamp < 0 { // a search by time can have to read remote storage
-		limit := max(r.client.apiTimeout, settleTime)
+		limit := max(r.client.APITimeout(), settleTime)
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeoutCause(ctx, limit, fmt.Errorf("%w within %v", errSilent, limit))
 		defer cancel()
 	}
-	req := offsetsRequest(func(yield func(string, []int32) bool) { yield(r.name, partitions) }, timestamp)
+	req := client.OffsetsRequest(func(yield func(string, []int32) bool) { yield(r.name, partitions) }, timestamp)
 	req.IsolationLevel = isolation
 	found := kadm.ListedOffsets{}
-	resp, err := r.request(ctx, leader, req)
+	resp, _, err := r.request(ctx, leader, req)
 	if err == nil {
-		addOffsets(found, resp.(*kmsg.ListOffsetsResponse))
+		client.AddOffsets(found, resp.(*kmsg.ListOffsetsResponse))
 	}
 	for i, p := range partitions {
 		var ok bool

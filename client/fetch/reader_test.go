@@ -1,4 +1,4 @@
-package client
+package fetch
 
 import (
 	"errors"
@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/broker/brokertest"
+	"weir/client"
 	"weir/internal/testkit/testwait"
 	"weir/protocol/record"
 	"weir/proxy"
@@ -26,8 +27,8 @@ type hooks []filter.Hook
 
 func (h hooks) Hooks() []filter.Hook { return h }
 
-// newTestReader returns a reader of a topic with the records a, b and c, through a proxy.
-func newTestReader(t *testing.T, h ...filter.Hook) *Reader {
+// startProxy returns the address of a proxy in front of a new broker.
+func startProxy(t *testing.T, h ...filter.Hook) string {
 	t.Helper()
 	p, err := proxy.Start(proxy.Config{Clusters: []proxy.Cluster{{Upstream: []string{brokertest.Start(t).Addr()},
 		Listen: "127.0.0.1:0", Filters: []filter.Filter{hooks(h)}}}})
@@ -35,7 +36,13 @@ func newTestReader(t *testing.T, h ...filter.Hook) *Reader {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = p.Close() })
-	c, err := New(Properties{"bootstrap.servers": p.Addr()}, "test", io.Discard, kgo.AllowAutoTopicCreation())
+	return p.Addr()
+}
+
+// newTestReader returns a reader of a topic with the records a, b and c, through a proxy.
+func newTestReader(t *testing.T, h ...filter.Hook) *Reader {
+	t.Helper()
+	c, err := client.New(client.Properties{"bootstrap.servers": startProxy(t, h...)}, "test", io.Discard, kgo.AllowAutoTopicCreation())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -49,17 +56,14 @@ func newTestReader(t *testing.T, h ...filter.Hook) *Reader {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return c.NewReader(topics["t"], ReadCommitted)
+	return NewReader(c, topics["t"], ReadCommitted)
 }
 
+func goOn(Progress) bool { return true }
+
 func readAll(t *testing.T, r *Reader) (values string, err error) {
-	err = r.Stream(testwait.Context(t), Stream{Ranges: map[int32]Range{0: {0, 3}}, Timeout: time.Millisecond,
-		Warn: func(string) {}, Take: func(c Chunk) (bool, error) {
-			for _, record := range c.Records {
-				values += string(record.Value)
-			}
-			return true, nil
-		}})
+	err = StreamTopics(testwait.Context(t), []TopicRanges{{r, map[int32]Range{0: {0, 3}}}}, Stream{Timeout: time.Millisecond,
+		Warn: func(string) {}, Pause: goOn, Take: func(r *kgo.Record) bool { values += string(r.Value); return true }})
 	return values, err
 }
 
@@ -86,8 +90,8 @@ func TestBoundsWaitForNewLeader(t *testing.T) {
 func TestStreamReportsDeletedRecords(t *testing.T) {
 	t.Parallel()
 	r := newTestReader(t)
-	p := TopicPartition{"t", 0}
-	if _, err := r.client.DeleteRecords(t.Context(), []TopicPartition{p}, map[TopicPartition]int64{p: 2}); err != nil {
+	p := client.TopicPartition{Topic: "t"}
+	if _, err := r.client.DeleteRecords(t.Context(), []client.TopicPartition{p}, map[client.TopicPartition]int64{p: 2}); err != nil {
 		t.Fatal(err)
 	}
 	if got, err := readAll(t, r); got != "c" || !strings.Contains(fmt.Sprint(err), "offsets 0 to 1 were deleted") {
@@ -148,8 +152,13 @@ func TestBoundsOfSilentLeader(t *testing.T) {
 		<-t.Context().Done()
 		return io.EOF
 	}})
-	r.client.apiTimeout = 0
-	err := r.Bounds(testwait.Context(t), []int32{0}, time.Time{}, 0)[0].Err
+	impatient, err := client.Like(r.client.Client, 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer impatient.Close()
+	r.client = impatient
+	err = r.Bounds(testwait.Context(t), []int32{0}, time.Time{}, 0)[0].Err
 	if fmt.Sprint(err) != "broker 1 is unreachable: no response within 3s" || requests.Load() != 1 {
 		t.Errorf("got the error %v after %d requests", err, requests.Load())
 	}

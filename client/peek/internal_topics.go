@@ -1,9 +1,10 @@
-package client
+package peek
 
 import (
 	"context"
 	"slices"
 
+	"weir/client"
 	"weir/protocol"
 )
 
@@ -18,14 +19,14 @@ type InternalTopic struct {
 }
 
 // FindInternalTopics returns the internal topics among names. A registry's are found by FindSchemaTopics.
-func (c *Client) FindInternalTopics(ctx context.Context, names ...string) (found []InternalTopic) {
+func FindInternalTopics(ctx context.Context, c *client.Client, names ...string) (found []InternalTopic) {
 	for _, t := range coordinatorTopics {
 		if slices.Contains(names, t.Name) {
 			found = append(found, t)
 		}
 	}
 	const grown = "the registry needs exactly one partition, and would no longer start"
-	for _, name := range c.FindSchemaTopics(ctx, names...) {
+	for _, name := range FindSchemaTopics(ctx, c, names...) {
 		if protocol.IsKeyTopic(name) {
 			found = append(found, InternalTopic{Name: name, Stores: "the encryption keys of a schema registry", Grown: grown,
 				Deleted: "existing records with encrypted fields can then no longer be decrypted"})
@@ -39,7 +40,7 @@ func (c *Client) FindInternalTopics(ctx context.Context, names ...string) (found
 
 // coordinatorTopics belong to the brokers' coordinators, which choose a partition by hashing an id.
 var coordinatorTopics = [...]InternalTopic{
-	{Name: offsetsTopic, Stores: "the offsets of all consumer groups", IsBrokers: true,
+	{Name: "__consumer_offsets", Stores: "the offsets of all consumer groups", IsBrokers: true,
 		Deleted: "every group loses its offsets, and then skips or repeats records",
 		Grown:   "groups would move to other partitions, lose their offsets, and then skip or repeat records"},
 	{Name: "__transaction_state", Stores: "the state of all transactions", IsBrokers: true,

@@ -1,4 +1,4 @@
-package client
+package fetch
 
 import (
 	"context"
@@ -6,6 +6,8 @@ import (
 	"maps"
 	"slices"
 	"time"
+
+	"weir/client"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 )
@@ -44,16 +46,16 @@ func (r *Reader) AwaitStable(ctx context.Context, bounds map[int32]Bounds, deadl
 func (r *Reader) FindHidden(
 	ctx context.Context, partition int32, b Bounds, from int64, wanted func(*kgo.Record) bool,
 ) (*kgo.Record, error) {
-	all := &Reader{Isolation: ReadUncommitted, Decompressor: r.Decompressor, client: r.client, name: r.name, id: r.id,
-		size: r.size, keepsMarkers: true, partitions: r.metadata()}
+	all := &Reader{Isolation: ReadUncommitted, Decompress: r.Decompress, client: r.client, name: r.name, id: r.id,
+		memory: r.memory, keepsMarkers: true, partitions: r.metadata()}
 	undecided := map[int64]*kgo.Record{} // by producer id: the first wanted record of its transaction
 	end := max(b.End, b.decided)
 	for next := max(from, b.Stable); next < b.End || next < end && len(undecided) > 0; {
 		c := all.Fetch(ctx, Span{Partition: partition, Begin: next, From: next, To: end, End: end})
 		if c.Err != nil {
-			return nil, &PartitionError{TopicPartition{r.name, partition}, next, c.Err}
+			return nil, &PartitionError{client.TopicPartition{Topic: r.name, Partition: partition}, next, c.Err}
 		}
-		for i, read := range c.Records {
+		for _, read := range c.Records {
 			first := undecided[read.ProducerID]
 			switch {
 			case read.Attrs.IsControl() && first != nil && isCommitMarker(read.Record):
@@ -62,8 +64,7 @@ func (r *Reader) FindHidden(
 				delete(undecided, read.ProducerID)
 			case read.Offset >= b.End || first != nil || !wanted(read.Record):
 			case read.Attrs.IsTransactional():
-				detach(c.Records[i : i+1])
-				undecided[read.ProducerID] = c.Records[i].Record
+				undecided[read.ProducerID] = Detach(read.Record)
 			default:
 				return read.Record, nil
 			}

@@ -1,7 +1,6 @@
-package client
+package fetch
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,16 +10,18 @@ import (
 	"slices"
 	"time"
 
+	"weir/client"
+
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
 )
 
 // Range is the offsets [From, To) of a partition.
 type Range struct{ From, To int64 }
 
-// Stream says what Reader.Stream reads, and where the records go.
+// Stream says how StreamTopics reads, and where the records go.
 type Stream struct {
-	Ranges map[int32]Range
 	// Follow ignores the ends of the ranges, and retries without a limit.
 	Follow bool
 	// Discover is how often a stream that follows looks for new partitions, or 0 for never.
@@ -28,13 +29,16 @@ type Stream struct {
 	// Timeout is how long a partition is retried without Follow.
 	Timeout time.Duration
 	// ByTime merges the partitions of a stream that does not follow, so that equal data gives an equal
-	// order. A chunk then has only Records, of any partitions, and Aborted, and is valid only during Take.
-	// If no partition advances for WarnAfter, the stream warns and continues unordered.
+	// order. Beyond its memory, it uses a temporary file. If no partition advances for client.WarnAfter, the
+	// stream warns and continues unordered.
 	ByTime bool
-	// Refetching is called once if ByTime has to fetch much data repeatedly to stay within its memory. It can be nil.
+	// Refetching is called once if ByTime has no file, and fetches much data repeatedly. It can be nil.
 	Refetching func()
-	// Take gets the chunks of each partition in order. It ends the stream with false or an error.
-	Take func(Chunk) (more bool, err error)
+	// Take gets the records of each partition in order. A record is valid only during the call. Take ends the
+	// stream with false.
+	Take func(*kgo.Record) (more bool)
+	// Pause is called after the records of each response, and at intervals. It ends the stream with false.
+	Pause func(Progress) (more bool)
 	// Warn reports why the stream waits, and where a stream that follows continues after a truncation.
 	Warn func(text string)
 	// Skipped gets a PartitionError for each gap that a stream with Follow continues after. If it is nil, the
@@ -42,8 +46,11 @@ type Stream struct {
 	Skipped func(error)
 }
 
-// WarnAfter is how long a command waits for a broker before it says so.
-const WarnAfter = 5 * time.Second
+// Progress is the state of a stream at a Pause.
+type Progress struct {
+	Aborted    int  // records that ReadCommitted has left out since the last pause
+	IsCaughtUp bool // a partition has had no more records
+}
 
 // maxUnknownIDs is how many fetches in a row may fail with UNKNOWN_TOPIC_ID until the topic counts
 // as deleted. A broker also returns this error until it has heard of a new topic.
@@ -51,7 +58,7 @@ const maxUnknownIDs = 10
 
 // PartitionError says which part of a topic was not read.
 type PartitionError struct {
-	TopicPartition
+	client.TopicPartition
 	Offset int64 // the first one that was not read, or -1 if it is not known
 	Err    error
 }
@@ -69,8 +76,7 @@ func (e *PartitionError) Error() string {
 // Unwrap returns the cause.
 func (e *PartitionError) Unwrap() error { return e.Err }
 
-// position is how far a stream has read a partition. While its leader has a fetch in flight, only
-// that fetch reads it, from a copy.
+// position is how far a stream has read a partition. A fetch in flight has a copy of what it needs.
 type position struct {
 	Range
 	epoch      int32 // of the last record, or -1
@@ -95,6 +101,7 @@ type stream struct {
 	left       map[int32]*position
 	busy       map[int32]bool // leaders with a fetch in flight
 	discovered time.Time
+	width      int // the most partitions in a request, unless the stream follows
 }
 
 // streams is what the streams of several topics share. One goroutine runs them all.
@@ -103,16 +110,21 @@ type streams struct {
 	all      []*stream
 	merge    *merge // nil if records are passed on as they arrive
 	results  chan fetched
-	missed   []error   // what was left out
-	advanced time.Time // when the last response that moved a position had been passed on
+	missed   []error // what was left out
+	progress Progress
+	scratch  scratch
+	record   kgo.Record // for Take
+	advanced time.Time  // when the last response that moved a position had been passed on
 }
 
 type fetched struct {
-	stream *stream
-	leader int32
-	began  time.Time
-	chunks []Chunk
-	moved  map[int32]move // of the partitions whose Next is not where their records end
+	stream    *stream
+	leader    int32
+	began     time.Time
+	chunks    []Chunk
+	response  *memory             // of the chunks
+	positions map[int32]*position // only for the goroutine of the stream
+	moved     map[int32]move      // of the partitions whose Next is not where their records end
 }
 
 // move is a jump of a position.
@@ -125,13 +137,6 @@ func truncation(from, to int64) move {
 	return move{fmt.Sprintf("the log was truncated from offset %d to %d", from, to), true}
 }
 
-// Stream reads ranges of partitions, with one fetch in flight for each leader. If a partition cannot
-// be read, it still reads the others to their ends, and then returns a PartitionError for it. With
-// Follow, it returns that error immediately. ReadMarked is not supported.
-func (r *Reader) Stream(ctx context.Context, what Stream) error {
-	return StreamTopics(ctx, []TopicRanges{{r, what.Ranges}}, what)
-}
-
 // TopicRanges is what StreamTopics reads of a topic.
 type TopicRanges struct {
 	Reader *Reader
@@ -142,14 +147,16 @@ type TopicRanges struct {
 // no partition is failing.
 var ErrCaughtUp = errors.New("there are no more records")
 
-// StreamTopics is Reader.Stream for several topics, which share the memory of one. It ignores what.Ranges.
+// StreamTopics reads ranges of partitions, with one fetch in flight for each topic and leader. If a partition cannot
+// be read, it still reads the others to their ends, and then returns a PartitionError for it. With Follow, it returns
+// that error immediately. ReadMarked is not supported.
 func StreamTopics(ctx context.Context, topics []TopicRanges, what Stream) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	g := &streams{Stream: what, results: make(chan fetched), advanced: time.Now()}
 	for _, t := range topics {
 		s := &stream{Reader: t.Reader, streams: g, ranges: t.Ranges, left: map[int32]*position{}, busy: map[int32]bool{},
-			discovered: time.Now()}
+			discovered: time.Now(), width: math.MaxInt32}
 		for p, offsets := range t.Ranges {
 			if what.Follow {
 				offsets.To = math.MaxInt64
@@ -161,14 +168,16 @@ func StreamTopics(ctx context.Context, topics []TopicRanges, what Stream) error 
 		g.all = append(g.all, s)
 	}
 	if what.ByTime && !what.Follow {
-		g.merge = newMerge(g.all)
+		if g.merge = newMerge(g.all); g.merge != nil {
+			defer g.merge.file.close()
+		}
 	}
-	parts := int64(len(topics))
-	if g.merge != nil {
-		parts *= 4 // the waiting records need most of the memory
+	requests := 0
+	for _, s := range g.all {
+		requests += len(s.byLeader(slices.Collect(maps.Keys(s.left))))
 	}
 	for _, s := range g.all {
-		s.size.divide(parts)
+		s.inFlight.Store(int64(requests))
 	}
 	more, err := true, error(nil)
 	for more && err == nil && g.launchAll(ctx) && (!g.Follow || len(g.missed) == 0) {
@@ -202,7 +211,7 @@ func (g *streams) launchAll(ctx context.Context) (isLeft bool) {
 }
 
 // mergePatience is how long a merge holds back records for a partition that does not advance.
-var mergePatience = WarnAfter
+var mergePatience = client.WarnAfter
 
 // step waits for one response, and passes on the records that are due.
 func (g *streams) step(ctx context.Context) (more bool, err error) {
@@ -224,39 +233,124 @@ func (g *streams) step(ctx context.Context) (more bool, err error) {
 		g.merge = nil
 		g.Warn(fmt.Sprintf("partition %d of topic %s has sent no records for %v, so the rest is not in the order of time",
 			m.lanes[0].id, m.lanes[0].stream.name, mergePatience))
-		return m.emit(g.Take, true)
+		more, _ = m.emit(math.MaxInt, true, g.Take)
+		return g.pause() && more, nil
 	case <-ctx.Done():
 	}
 	if ctx.Err() != nil {
 		return false, ctx.Err()
 	}
-	s, hasAdvanced := f.stream, false
-	delete(s.busy, f.leader)
-	for i := range f.chunks {
-		c, at := &f.chunks[i], s.left[f.chunks[i].Partition]
-		hasAdvanced = hasAdvanced || c.Next != at.From
-		if s.advance(&f, c); g.merge != nil {
-			g.merge.add(at.lane, *c)
-		}
-	}
+	s := f.stream
+	hasAdvanced := s.accept(&f)
 	if g.Follow && g.Discover > 0 && time.Since(s.discovered) >= g.Discover {
 		s.discover(ctx)
 	}
-	s.launch(ctx) // before Take, so that brokers and the output work concurrently
-	if more = true; g.merge != nil {
-		more, err = g.merge.emit(g.Take, false)
-		if g.merge.fit(); g.Refetching != nil && g.merge.dropped > 10*g.merge.budget {
-			g.Refetching()
-			g.Refetching = nil
-		}
-	}
-	for i := 0; g.merge == nil && i < len(f.chunks) && more && err == nil; i++ {
-		more, err = g.Take(f.chunks[i])
+	if g.merge != nil {
+		more, err = g.passMerged(ctx)
+	} else {
+		s.launch(ctx) // before Take, so that brokers and the output work concurrently
+		more = s.pass(f.chunks)
+		f.response.buffer.Release()
 	}
 	if hasAdvanced {
 		g.advanced = time.Now() // after Take, which can block for long
 	}
 	return more, err
+}
+
+// accept updates the positions with a response, and queues its batches in a merge.
+func (s *stream) accept(f *fetched) (hasAdvanced bool) {
+	delete(s.busy, f.leader)
+	served := 0
+	for i := range f.chunks {
+		c := &f.chunks[i]
+		at := f.positions[c.Partition]
+		if at.busy = false; at.isDone || at.From != c.from { // it was abandoned or rewound meanwhile
+			c.runs = nil
+			continue
+		}
+		if c.Next != at.From {
+			served++
+		}
+		s.progress.Aborted += c.aborted
+		s.progress.IsCaughtUp = s.progress.IsCaughtUp || c.Err == nil && len(c.runs) == 0 && c.Next >= c.Stable
+		if s.advance(f, at, c); s.merge != nil {
+			s.merge.add(at.lane, c)
+		}
+	}
+	// A broker visits every partition of a request, also after the response is full.
+	if s.width = math.MaxInt32; served > 0 && f.response.size >= s.responseSize()/2 {
+		s.width = 2*served + 8
+	}
+	return served > 0
+}
+
+// pass gives the records of chunks to Take as they have arrived.
+func (s *stream) pass(chunks []Chunk) (more bool) {
+	more = true
+	for i := 0; i < len(chunks) && more; i++ {
+		c := &chunks[i]
+		s.record.Topic, s.record.Partition = s.name, c.Partition
+		var err error
+		var at cursor
+		for j := 0; j < len(c.runs) && more && err == nil; j++ {
+			at = newCursor(c.runs[j], c.Next)
+			more, err = s.passRun(&at)
+		}
+		if err != nil {
+			s.abandon(c.Partition, s.left[c.Partition], at.begin, err)
+		}
+	}
+	return s.pause() && more
+}
+
+func (g *streams) passRun(at *cursor) (more bool, err error) {
+	for len(at.rest) > 0 && err == nil {
+		err = at.open(g.scratch.decompress)
+		for ok := err == nil; ok; {
+			if ok, err = at.next(); ok {
+				if at.copyTo(&g.record); !g.Take(&g.record) {
+					return false, nil
+				}
+			}
+		}
+	}
+	return true, err
+}
+
+// passMerged gives records to Take until a lane needs a response. It refills the other lanes meanwhile.
+func (g *streams) passMerged(ctx context.Context) (more bool, err error) {
+	m := g.merge
+	m.fit()
+	for isBlocked := false; !isBlocked; {
+		if ctx.Err() != nil {
+			return false, ctx.Err()
+		}
+		more, isBlocked = m.emit(4*MaxBytes, false, g.Take)
+		if more = g.pause() && more; !more {
+			return false, nil
+		}
+		g.launchAll(ctx)
+	}
+	if g.Refetching != nil && m.dropped > 10*int(m.budget) {
+		g.Refetching()
+		g.Refetching = nil
+	}
+	return true, nil
+}
+
+func (g *streams) pause() (more bool) {
+	progress := g.progress
+	g.progress = Progress{}
+	return g.Pause(progress)
+}
+
+// abandon ends the reading of a partition at an offset. at is nil if its fetches have already ended.
+func (s *stream) abandon(partition int32, at *position, offset int64, cause error) {
+	s.missed = append(s.missed, &PartitionError{client.TopicPartition{Topic: s.name, Partition: partition}, offset, cause})
+	if delete(s.left, partition); at != nil {
+		at.isDone, at.hasMissed = true, true
+	}
 }
 
 // discover adds the partitions that the topic did not have before.
@@ -288,47 +382,58 @@ func (s *stream) launch(ctx context.Context) {
 		// Brokers fill a response in the order of the request, so a fixed order would starve the last.
 		rand.Shuffle(len(partitions), func(i, j int) { partitions[i], partitions[j] = partitions[j], partitions[i] })
 		if s.merge != nil {
-			slices.SortStableFunc(partitions, func(a, b int32) int { return cmp.Compare(s.left[a].lane.held, s.left[b].lane.held) })
+			slices.SortStableFunc(partitions, func(a, b int32) int { return s.left[a].lane.compare(s.left[b].lane) })
 		}
-		positions := make([]position, len(partitions))
-		var merge []merged
+		if !s.Follow {
+			partitions = partitions[:min(len(partitions), s.width)]
+		}
+		f := fetched{stream: s, leader: leader, began: time.Now(), response: new(memory),
+			positions: map[int32]*position{}, moved: map[int32]move{}}
+		wanted := make([]request, len(partitions))
 		for i, p := range partitions {
-			s.left[p].busy, s.left[p].launched = true, time.Now()
-			if positions[i] = *s.left[p]; s.left[p].lane != nil {
-				merge = append(merge, s.left[p].lane.merged(s.merge))
+			at := s.left[p]
+			at.busy, at.launched, f.positions[p] = true, f.began, at
+			wanted[i] = request{Span{Partition: p, Begin: at.From, From: at.From, To: at.To, End: at.To, counted: at.read},
+				at.epoch, !at.failing.IsZero()}
+			if s.merge != nil {
+				wanted[i].maxBytes = int32(s.merge.fetchSize(at.lane))
 			}
 		}
 		go func() {
+			s.poll(ctx, &f, wanted, wait)
 			select {
-			case s.results <- s.poll(ctx, leader, partitions, positions, wait, merge):
+			case s.results <- f:
 			case <-ctx.Done():
 			}
 		}()
 	}
 }
 
+// request is what a fetch knows about a position.
+type request struct {
+	Span
+	epoch     int32
+	isFailing bool
+}
+
 // poll fetches from one leader. It uses none of the stream's mutable state.
-func (s *stream) poll(
-	ctx context.Context, leader int32, partitions []int32, positions []position, wait time.Duration, merge []merged,
-) fetched {
-	f := fetched{stream: s, leader: leader, began: time.Now(), moved: map[int32]move{}}
+func (s *stream) poll(ctx context.Context, f *fetched, wanted []request, wait time.Duration) {
 	var spans []Span
-	for i, p := range partitions {
-		at := positions[i]
-		if s.Follow && !at.failing.IsZero() && at.epoch >= 0 && leader >= 0 {
+	for _, at := range wanted {
+		if p := at.Partition; s.Follow && at.isFailing && at.epoch >= 0 && f.leader >= 0 {
 			if end, ok := s.endOfEpoch(ctx, p, at.epoch); ok && end < at.From {
-				f.chunks = append(f.chunks, Chunk{Partition: p, Next: end, epoch: -1})
+				f.chunks = append(f.chunks, Chunk{Partition: p, Next: end, from: at.From, epoch: -1})
 				f.moved[p] = truncation(at.From, end)
 				continue
 			}
 		}
-		spans = append(spans, Span{Partition: p, Begin: at.From, From: at.From, To: at.To, End: at.To})
+		spans = append(spans, at.Span)
 	}
 	if len(spans) == 0 {
-		return f
+		return
 	}
 	failed, progressed := false, false
-	for i, c := range s.fetch(ctx, leader, spans, wait, merge...) {
+	for i, c := range s.fetch(ctx, f.leader, spans, wait) {
 		if errors.Is(c.Err, kerr.OffsetOutOfRange) {
 			switch b := s.Bounds(ctx, []int32{c.Partition}, time.Time{}, 0)[c.Partition]; {
 			case b.Err != nil:
@@ -338,18 +443,17 @@ func (s *stream) poll(
 					min(b.Start, spans[i].To)-1)}
 				c.Next, c.Err = b.Start, nil
 			case s.Follow && c.Next > b.End:
-				epoch := positions[slices.Index(partitions, c.Partition)].epoch
+				epoch := wanted[slices.IndexFunc(wanted, func(at request) bool { return at.Partition == c.Partition })].epoch
 				c.Next, f.moved[c.Partition] = s.rewind(ctx, c.Partition, c.Next, epoch, b)
 				c.Err = nil
 			}
 		}
 		failed, progressed = failed || c.Err != nil, progressed || c.Next != spans[i].From
-		f.chunks = append(f.chunks, c)
+		f.chunks, f.response = append(f.chunks, c), c.response
 	}
 	if failed && (progressed || pause(ctx)) {
 		s.refresh(ctx)
 	}
-	return f
 }
 
 // rewind returns where to continue in a log that ends before a position. Without the epoch's end, it is unknown
@@ -380,14 +484,12 @@ func (r *Reader) endOfEpoch(ctx context.Context, partition, epoch int32) (end in
 }
 
 // advance updates a partition's position with the result of a fetch.
-func (s *stream) advance(f *fetched, c *Chunk) {
-	at := s.left[c.Partition]
-	at.busy = false
+func (s *stream) advance(f *fetched, at *position, c *Chunk) {
 	warn := func(format string, a ...any) {
 		s.Warn(fmt.Sprintf("partition %d of topic %s: ", c.Partition, s.name) + fmt.Sprintf(format, a...))
 	}
 	miss := func(cause error) {
-		s.missed = append(s.missed, &PartitionError{TopicPartition{s.name, c.Partition}, at.From, cause})
+		s.missed = append(s.missed, &PartitionError{client.TopicPartition{Topic: s.name, Partition: c.Partition}, at.From, cause})
 		at.hasMissed = true
 	}
 	jump, moved := f.moved[c.Partition]
@@ -414,7 +516,7 @@ func (s *stream) advance(f *fetched, c *Chunk) {
 			miss(c.Err)
 		case !s.Follow && waited > s.Timeout:
 			miss(fmt.Errorf("no records for %v: %w", s.Timeout, c.Err))
-		case waited > WarnAfter && !at.warned:
+		case waited > client.WarnAfter && !at.warned:
 			at.warned = true
 			warn("waiting at offset %d: %v", at.From, c.Err)
 			return
@@ -429,7 +531,7 @@ func (s *stream) advance(f *fetched, c *Chunk) {
 	case jump.isExact:
 		warn("%s", jump.why)
 	case moved && s.Follow && s.Skipped != nil:
-		s.Skipped(&PartitionError{TopicPartition{s.name, c.Partition}, -1, errors.New(jump.why)})
+		s.Skipped(&PartitionError{client.TopicPartition{Topic: s.name, Partition: c.Partition}, -1, errors.New(jump.why)})
 	case moved:
 		miss(errors.New(jump.why))
 	}
@@ -451,7 +553,7 @@ func (s *stream) advance(f *fetched, c *Chunk) {
 	}
 	if at.held.IsZero() {
 		at.held = f.began
-	} else if f.began.Sub(at.held) > WarnAfter && !at.warned {
+	} else if f.began.Sub(at.held) > client.WarnAfter && !at.warned {
 		at.warned = true
 		warn("an open transaction holds back the records from offset %d on", c.Stable)
 	}
