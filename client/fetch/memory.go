@@ -18,4 +18,4 @@ func allowanceWithin(available int64) allowance {
 func (a allowance) response() int { return min(max(int(a)/6, 2<<20), 4<<20) }
 
 // readAhead returns how much a merge fetches of all partitions before their turn.
-func (a allowance) readAhead() int { return min(int(a)/4, 16<<20) }
+func (a allowance) readAhead() int { return min(int(a)/4, 32<<20) }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"runtime"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -78,7 +77,7 @@ The flags can be combined: --last 10 --since 1h prints at most 10 records, none 
 			}
 			f.findRegistry(&what.Schemas)
 			obeyMemoryLimit()
-			defer runtime.KeepAlive(ballast())
+			postponeCollection()
 			return interruptible(func(ctx context.Context) error {
 				return commands.Consume(ctx, f.options(), f.streams(), what)
 			})

@@ -16,6 +16,15 @@ import (
 // if that is low.
 func ballast() []byte { return make([]byte, min(16<<20, budget.Process().Limits.Shared()/32)) }
 
+// postponeCollection lets the heap reach 64 MiB, or the memory limit, before the next garbage collection. It suits a
+// command that recycles its buffers: while its heap grows to their size, collections free nothing.
+func postponeCollection() {
+	if os.Getenv("GOGC") == "" {
+		debug.SetGCPercent(16 * usualPercent) // the runtime's least heap is 4 MiB for each 100 percent
+		runtime.AddCleanup(new([64]byte), func(percent int) { debug.SetGCPercent(percent) }, usualPercent)
+	}
+}
+
 const (
 	usualPercent = 100 // Go's default: the garbage is as large as what is in use
 	largePercent = 60
