@@ -2,12 +2,13 @@
 // and downloads, and redrives.
 //
 // Start with Reader in reader.go. Its Bounds finds the offsets of partitions, Fetch reads a part of one, and
-// StreamTopics reads many to their ends. A response passes these steps:
+// StreamTopics in stream.go reads many to their ends, in these steps:
 //
+//	poll.go     chooses the partitions of a stream's next request
 //	request.go  fetches many partitions in one request
 //	chunk.go    checks the batches, leaves out the aborted ones, and keeps the others as they arrived
+//	position.go tracks how far each partition was read, and decides on retries
 //	cursor.go   decompresses a batch when its turn has come, and reads its records in place
-//	stream.go   tracks the position of each partition, and retries
 //	merge.go    orders the partitions by time
 //	evict.go    keeps a merge within its memory, with the file of spill.go
 //
