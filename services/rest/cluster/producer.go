@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"net/http"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -28,7 +29,7 @@ const (
 
 // Producer writes the records of clients that wait for the answer.
 type Producer struct {
-	// Client is the Kafka client. It can send other requests, too.
+	// Client is the Kafka client. It can send other requests, too. Closing it closes the producer.
 	Client *kgo.Client
 	// Within limits how long a record waits for the cluster.
 	Within time.Duration
@@ -37,6 +38,9 @@ type Producer struct {
 	sampled  repeats.Filter // topics
 	patience patience
 	sizes    topicSizes
+
+	lock   sync.Mutex
+	sender *sender // guarded by lock
 }
 
 // NewProducer returns a producer with these options of the Kafka client. It does not connect yet.
@@ -50,6 +54,7 @@ func NewProducer(options []kgo.Opt) (*Producer, error) {
 		return nil, err
 	}
 	p.Client = client
+	p.sender = &sender{client: client, close: func() {}} // other requests still need this client
 	return p, nil
 }
 
@@ -60,14 +65,17 @@ type Delivery struct {
 	Offset    int64
 	Timestamp time.Time
 
-	sent   time.Time
-	topic  string
-	wanted int32       // the partition that the client has chosen, or AnyPartition
-	record *kgo.Record // nil if it is not needed anymore
-	err    error
-	done   chan struct{}
+	sent    time.Time
+	topic   string
+	wanted  int32       // the partition that the client has chosen, or AnyPartition
+	record  *kgo.Record // nil if it is not needed anymore
+	err     error
+	done    chan struct{}
+	renewal sync.Once
 
 	// The first attempt. These fields do not change after done is closed.
+	ctx            context.Context // also limits a renewal by the sequence
+	sender         *sender
 	wasTooLarge    bool
 	firstPartition int32
 
@@ -90,16 +98,19 @@ func (d *Delivery) Done() <-chan struct{} { return d.done }
 
 // Send gives a record to the Kafka client. It goes to the partition in the record, or if that is
 // AnyPartition, where Kafka's producer would write it.
-func (p *Producer) Send(r *kgo.Record) *Delivery { return p.send(r, nil) }
+func (p *Producer) Send(r *kgo.Record) *Delivery { return p.send(r, nil, p.acquire()) }
 
-func (p *Producer) send(r *kgo.Record, s *Sequence) *Delivery {
+// send releases the sender when the record has its answer.
+func (p *Producer) send(r *kgo.Record, s *Sequence, via *sender) *Delivery {
 	p.checkKeys(r)
-	d := &Delivery{sent: time.Now(), topic: r.Topic, wanted: r.Partition, record: r, done: make(chan struct{}), sequence: s}
-	p.Client.Produce(p.patience.context(p.Within), r, func(_ *kgo.Record, err error) {
+	d := &Delivery{sent: time.Now(), topic: r.Topic, wanted: r.Partition, record: r, done: make(chan struct{}), sequence: s, sender: via}
+	d.ctx = p.patience.context(p.Within)
+	via.client.Produce(d.ctx, r, func(_ *kgo.Record, err error) {
 		p.sizes.note(r, err)
 		d.wasTooLarge, d.firstPartition = producer.IsTooLarge(err), r.Partition
 		d.finish(withCode(err))
 		close(d.done)
+		via.users.Done()
 	})
 	return d
 }
@@ -138,10 +149,17 @@ func (p *Producer) Wait(ctx context.Context, d *Delivery) error {
 	if d.wasTooLarge && d.sequence != nil {
 		d.sequence.settle(p, d)
 	}
-	if d.err != nil && d.isStale() {
-		p.renew(ctx, d)
-	}
+	p.renewIfStale(ctx, d)
 	return d.explain()
+}
+
+// renewIfStale gives an answered record its final result. Wait and the record's sequence both call it.
+func (p *Producer) renewIfStale(ctx context.Context, d *Delivery) {
+	d.renewal.Do(func() {
+		if d.err != nil && d.isStale() {
+			p.renew(ctx, d)
+		}
+	})
 }
 
 // renew gives a stale record another chance if the cluster does have its partition. The Kafka
@@ -150,9 +168,6 @@ func (p *Producer) Wait(ctx context.Context, d *Delivery) error {
 func (p *Producer) renew(ctx context.Context, d *Delivery) {
 	ctx, cancel := context.WithTimeout(ctx, p.Within)
 	defer cancel()
-	if !errors.Is(d.err, errNoPartition) {
-		p.Client.PurgeTopicsFromProducing(d.topic) // also frees the memory for a topic that is gone
-	}
 	q := kmsg.NewPtrMetadataRequest() // kadm could respond from the client's cache
 	q.Topics = []kmsg.MetadataRequestTopic{{Topic: &d.topic}}
 	q.AllowAutoTopicCreation = false
@@ -169,15 +184,24 @@ func (p *Producer) renew(ctx context.Context, d *Delivery) {
 	}
 	if partitions > 0 && int(d.wanted) < partitions {
 		p.sendAgain(ctx, d)
+	} else if d.sender.misses.Add(1) >= maxMisses {
+		p.replace(d.sender)
 	}
 }
 
 // sendAgain repeats a record until the Kafka client knows its partition.
 func (p *Producer) sendAgain(ctx context.Context, d *Delivery) {
+	via := d.sender
 	for range maxRetries {
-		p.Client.ForceMetadataRefresh()
+		if errors.Is(d.err, errNoPartition) {
+			p.RefreshMetadata()
+		} else {
+			p.replace(via)
+		}
+		via = p.acquire()
 		d.record.Partition = d.wanted
-		d.finish(p.Client.ProduceSync(ctx, d.record).FirstErr())
+		d.finish(via.client.ProduceSync(ctx, d.record).FirstErr())
+		via.users.Done()
 		if !d.isStale() {
 			return
 		}

@@ -23,6 +23,8 @@ const maxHold = 3 * time.Second
 //
 //  1. after a record that is larger than any that the topic has accepted, and
 //  2. if together they could form a batch beyond the topic's max.message.bytes.
+//
+// It also waits for records of an earlier sender, because two clients keep no order between them.
 type Sequence struct {
 	lock    sync.Mutex
 	open    []*Delivery // from the first record that may have to be sent again
@@ -37,6 +39,7 @@ func (s *Sequence) Send(p *Producer, r *kgo.Record) *Delivery {
 	s.lock.Lock()
 	defer s.lock.Unlock()
 	for len(s.open) > 0 && s.open[0].isDone() && !s.open[0].wasTooLarge {
+		p.renewIfStale(s.open[0].ctx, s.open[0])
 		s.bytes -= s.open[0].size
 		s.open[0], s.open = nil, s.open[1:]
 	}
@@ -45,7 +48,11 @@ func (s *Sequence) Send(p *Producer, r *kgo.Record) *Delivery {
 		s.awaitOpen(p)
 	}
 	s.isTrial = !p.sizes.hasAccepted(r.Topic, size)
-	d := p.send(r, s)
+	via := p.acquire()
+	if len(s.open) > 0 && s.open[len(s.open)-1].sender != via {
+		s.resend(p)
+	}
+	d := p.send(r, s, via)
 	d.size = size + recordOverhead
 	s.open, s.bytes = append(s.open, d), s.bytes+d.size
 	return d
@@ -84,13 +91,15 @@ func (s *Sequence) settle(p *Producer, d *Delivery) {
 	}
 }
 
-// resend waits for all open records, and settles those that were too large. The caller has the lock.
+// resend waits for all open records, and settles those that were stale or too large. The caller has
+// the lock.
 func (s *Sequence) resend(p *Producer) {
 	open := s.open
 	s.open, s.bytes = nil, 0
 	last := map[int32]int{} // by partition, the number of the last record that may have been written
 	for i, d := range open {
 		if <-d.done; !d.wasTooLarge {
+			p.renewIfStale(d.ctx, d)
 			last[d.firstPartition] = i
 		}
 	}

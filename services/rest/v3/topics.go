@@ -174,7 +174,7 @@ func (a *API) addPartitions(q *request) (any, error) {
 	if err := cluster.CheckCode(resp.Topics[0].ErrorCode, resp.Topics[0].ErrorMessage); err != nil {
 		return nil, err
 	}
-	a.producer.Client.ForceMetadataRefresh() // the next records can be for the new partitions
+	a.producer.RefreshMetadata() // the next records can be for the new partitions
 	return a.awaitPartitions(q, int(*body.Count))
 }
 
