@@ -91,7 +91,10 @@ func (l *lane) reserve() int { return l.cursor.Unread() + len(l.cursor.rest) + l
 // for the first partition of a request. The lane whose turn it is may have a long one.
 func (m *merge) fetchSize(l *lane) int {
 	size, batch := m.budget.readAhead()/m.count, cmp.Or(l.batch, m.batch)
-	if l == m.lanes[0] {
+	switch {
+	case l.batch == 0: // no record can be passed on before every lane has one, so one response should serve them all
+		size = min(size, l.stream.responseSize()/m.count)
+	case l == m.lanes[0]:
 		size = max(size, MaxBytes/4)
 	}
 	return max(min(size, MaxBytes), batch+batch/8, 1)

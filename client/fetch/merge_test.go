@@ -300,6 +300,24 @@ func TestMergeContinuesWithoutAStalledPartition(t *testing.T) {
 	}
 }
 
+// Reading ahead must not delay the first record, because a quota can hold back the second response for long.
+func TestMergeBeginsAfterOneResponse(t *testing.T) {
+	t.Parallel()
+	c := newMergeClient(t, brokertest.Start(t).Addr(), kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.ProducerBatchMaxBytes(50_000))
+	lists := make([][]*kgo.Record, 8)
+	for i := range 25 * len(lists) {
+		lists[i%len(lists)] = append(lists[i%len(lists)], kgo.SliceRecord(make([]byte, 40_000)))
+	}
+	writeLanes(t, c, "t", lists...)
+	topic, waits := wholeTopic(t, c, "t"), 0
+	topic.Reader.memory = 1 << 30
+	err := StreamTopics(testwait.Context(t), []TopicRanges{topic}, Stream{ByTime: true, Timeout: time.Minute, Warn: func(string) {},
+		Take: func(*kgo.Record) bool { return false }, Pause: func(Progress) bool { waits++; return true }})
+	if err != nil || waits != 1 {
+		t.Errorf("the first record took %d responses: %v", waits, err)
+	}
+}
+
 func TestStreamWaitsForAQuota(t *testing.T) {
 	b := brokertest.Start(t, brokertest.Set("quota.window.num", "2"))
 	c := newMergeClient(t, b.Addr(), kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.ProducerBatchMaxBytes(15_000))

@@ -125,6 +125,7 @@ func (r *Reader) requestRecords(ctx context.Context, leader int32, req *kmsg.Fet
 		}
 		wait := time.Duration(f.ThrottleMillis) * time.Millisecond
 		r.throttledUntil.Store(new(time.Now().Add(wait)))
+		req.MaxBytes = min(req.MaxBytes, int32(r.responseSize()))
 		if steady.Sleep(ctx, wait) != nil {
 			return nil, nil, &UnreachableError{leader, context.Cause(ctx)}
 		}
@@ -160,5 +161,12 @@ func (r *Reader) FetchRequest(spans []Span, committed bool, wait time.Duration) 
 	return req
 }
 
-// responseSize divides the memory for responses among the requests that can be in flight.
-func (r *Reader) responseSize() int { return r.memory.response() / int(max(1, r.inFlight.Load())) }
+// responseSize divides the memory for responses among the requests that can be in flight. Under a
+// quota, responses are small: a broker sends nothing until a whole one fits, which wastes the rest of the quota.
+func (r *Reader) responseSize() int {
+	size := r.memory.response() / int(max(1, r.inFlight.Load()))
+	if r.throttledUntil.Load() != nil {
+		return min(size, MaxBytes/2)
+	}
+	return size
+}

@@ -14,11 +14,11 @@ type spillFile struct {
 	slot     int // bytes
 	inMemory int // how much the file may take if it is on a tmpfs, which counts against a container's memory
 
-	file   *os.File // nil until the first write
-	slots  int64
-	free   []int64
-	isFull bool  // it cannot grow, or cannot be created
-	tmpfs  int64 // what the container had there before
+	file  *os.File // nil until the first write
+	slots int64
+	free  []int64
+	err   error // why it cannot grow, or cannot be created
+	tmpfs int64 // what the container had there before
 }
 
 // extent is data in the file.
@@ -31,14 +31,13 @@ type extent struct {
 func (f *spillFile) write(data []byte, to *extent) bool {
 	e := extent{size: len(data)}
 	for part := range slices.Chunk(data, f.slot) {
-		slot, ok := f.allocate()
-		if ok {
+		slot, err := f.allocate()
+		if err == nil {
 			e.slots = append(e.slots, slot)
-			_, err := f.file.WriteAt(part, slot*int64(f.slot))
-			ok = err == nil
+			_, err = f.file.WriteAt(part, slot*int64(f.slot))
 		}
-		if !ok {
-			f.isFull = true
+		if err != nil {
+			f.err = err
 			f.release(e)
 			return false
 		}
@@ -47,17 +46,23 @@ func (f *spillFile) write(data []byte, to *extent) bool {
 	return true
 }
 
-func (f *spillFile) allocate() (slot int64, ok bool) {
+func (f *spillFile) allocate() (slot int64, err error) {
 	if last := len(f.free) - 1; last >= 0 {
 		slot, f.free = f.free[last], f.free[:last]
-		return slot, true
+		return slot, nil
+	}
+	if f.err == nil && f.file == nil {
+		f.err = f.create()
 	}
 	const checkEvery = 16 // slots
-	if f.isFull || f.file == nil && !f.create() || f.slots%checkEvery == 0 && tmpfsUse()-f.tmpfs > int64(f.inMemory) {
-		return 0, false
+	if f.err == nil && f.slots%checkEvery == 0 && tmpfsUse()-f.tmpfs > int64(f.inMemory) {
+		f.err = fmt.Errorf("%s is on a tmpfs, which counts against the memory limit", os.TempDir())
+	}
+	if f.err != nil {
+		return 0, f.err
 	}
 	f.slots++
-	return f.slots - 1, true
+	return f.slots - 1, nil
 }
 
 func tmpfsUse() int64 {
@@ -65,17 +70,17 @@ func tmpfsUse() int64 {
 	return charges.Tmpfs
 }
 
-func (f *spillFile) create() bool {
+func (f *spillFile) create() error {
 	file, err := os.CreateTemp("", "weir-merge-")
 	if err != nil {
-		return false
+		return err
 	}
-	if os.Remove(file.Name()) != nil { // Windows cannot remove an open file, and records must not outlast the process
+	if err := os.Remove(file.Name()); err != nil { // Windows cannot remove an open file, and records must not outlast the process
 		_, _ = file.Close(), os.Remove(file.Name()) // it is empty
-		return false
+		return err
 	}
 	f.file, f.tmpfs = file, tmpfsUse()
-	return true
+	return nil
 }
 
 // read returns the data of an extent, and frees its slots.

@@ -30,7 +30,7 @@ type Stream struct {
 	// stream warns and continues unordered.
 	ByTime bool
 	// Refetching is called once if ByTime has no file, and fetches much data repeatedly. It can be nil.
-	Refetching func()
+	Refetching func(cause error)
 	// Take gets the records of each partition in order. A record is valid only during the call. Take ends the
 	// stream with false.
 	Take func(*kgo.Record) (more bool)
@@ -268,7 +268,7 @@ func (g *streams) passMerged(ctx context.Context) (more bool, err error) {
 		g.launchAll(ctx)
 	}
 	if g.Refetching != nil && m.dropped > 10*int(m.budget) {
-		g.Refetching()
+		g.Refetching(m.file.err)
 		g.Refetching = nil
 	}
 	return true, nil

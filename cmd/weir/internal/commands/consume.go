@@ -223,17 +223,14 @@ func (r *reader) read(
 		stream.Warn(err.Error()) // the command may never end
 		r.skipped = cmp.Or(r.skipped, err)
 	}
-	stream.Refetching = func() {
-		stream.Warn("these partitions exceed the memory for a merge by time, and the temporary directory has no space for them, " +
-			"so the command fetches batches repeatedly; set TMPDIR, or add --unordered")
+	stream.Refetching = func(cause error) {
+		stream.Warn(fmt.Sprintf("these partitions exceed the memory for a merge by time, and a temporary file is not available (%v), "+
+			"so the command fetches batches repeatedly; set TMPDIR to a directory on a disk, or add --unordered", cause))
 	}
 	var failure error
 	stream.Take = func(record *kgo.Record) bool {
 		if r.selects(ctx, record) {
-			failure = take(record)
-		}
-		if len(r.text) >= writeSize {
-			failure = errors.Join(failure, r.write())
+			failure = errors.Join(take(record), r.writeIfFull())
 		}
 		return failure == nil && !r.enough
 	}
@@ -334,6 +331,13 @@ func (r *reader) notDecoded() string {
 		return ""
 	}
 	return ", " + strconv.Itoa(r.decoder.raw) + " keys or values not decoded"
+}
+
+func (r *reader) writeIfFull() error {
+	if len(r.text) < writeSize {
+		return nil
+	}
+	return r.write()
 }
 
 // write prints the formatted records. A reader that has left, as with | head, is not an error.
