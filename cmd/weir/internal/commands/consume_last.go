@@ -53,7 +53,7 @@ func (r *reader) readLast(ctx context.Context, topics []fetch.TopicRanges, size 
 	r.isBeforeLimit = t.admits
 	var err error
 	for i := 0; i < len(t.records) && !r.enough && err == nil; i++ {
-		err = r.format(t.records[i].Record)
+		err = errors.Join(r.format(t.records[i].Record), r.writeIfFull())
 	}
 	if err = errors.Join(unread, err, r.write()); err != nil || r.enough || !r.what.Follow {
 		return err
@@ -112,7 +112,7 @@ func (t *tail) add(r *kgo.Record) error {
 	t.recent[p] = at
 	t.counts[p]++
 	t.records = append(t.records, timedRecord{r, at})
-	if len(t.records) > 2*t.size+1000 {
+	if len(t.records) > 2*t.size {
 		t.cut()
 	}
 	return nil
