@@ -95,16 +95,15 @@ func (s *scratch) decompress(b record.Batch) ([]byte, error) {
 	return body, err
 }
 
-// decompressTo returns the body of a batch in memory of its own, which is dst's if that suffices.
-func (s *scratch) decompressTo(dst []byte, b record.Batch) ([]byte, error) {
-	body, err := s.decompress(b)
+// keep returns a result of scratch.decompress in memory of its own, which is dst's if that suffices.
+func keep(dst, body []byte) []byte {
 	switch {
-	case err != nil || len(body) > maxScratch:
-		return body, err
+	case len(body) > maxScratch:
+		return body
 	case len(body) <= cap(dst):
-		return append(dst[:0], body...), nil
+		return append(dst[:0], body...)
 	}
-	return bytes.Clone(body), nil
+	return bytes.Clone(body)
 }
 
 // Detach copies a record. Otherwise, it would keep its whole batch or response in memory, or change after Stream.Take.

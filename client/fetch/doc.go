@@ -17,5 +17,6 @@
 //  1. Every partition that was requested has a result or an error. A partition that cannot be read never looks
 //     empty or complete.
 //  2. A position advances only over offsets that a broker has returned, or that are known to have no records.
-//  3. Each batch is fetched and decompressed once, unless a merge has neither memory nor a file for it.
+//  3. Each batch is fetched and decompressed once, unless a merge has neither memory nor a file for it. A merge may
+//     compress the records that wait again, in pieces.
 package fetch

@@ -60,7 +60,7 @@ func (m *merge) evict(l *lane) {
 		l.queue, l.queued = append(l.queue, r), l.queued+size
 	}
 	if old.isReady {
-		m.cutBatch(&old.cursor, put)
+		m.cutBatch(&old.cursor, m.file.slot, put)
 	}
 	m.cutRun(run{data: old.cursor.rest, begin: old.cursor.begin}, l.To, put)
 	for _, r := range old.queue {
@@ -74,6 +74,37 @@ func (m *merge) evict(l *lane) {
 	m.release(old.memory)
 	m.held -= cap(old.body)
 }
+
+// isWorthRepacking reports whether a batch of this decompressed size should wait in compressed pieces. Compressing data
+// that repeats so much is cheaper than fresh memory or the file. A piece never qualifies: it is small, or has one record.
+func (m *merge) isWorthRepacking(l *lane, b record.Batch, size int) bool {
+	const leastRatio, leastPieces = 16, 4
+	needsMemory := size > cap(l.body) && m.held+size > m.budget.readAhead()
+	return needsMemory && b.Count() > 1 && size >= leastRatio*len(b) && size >= leastPieces*m.file.slot
+}
+
+// repack returns the open batch of a lane to its queue, in pieces that are compressed one by one.
+func (m *merge) repack(l *lane) {
+	var front []run
+	m.cutBatch(&l.cursor, min(m.file.slot, pieceSize), func(r run) {
+		m.packed = record.CompressCut(m.packed[:0], r.data, record.Snappy)
+		r.data, r.memory = bytes.Clone(m.packed), m.retain(&memory{size: len(m.packed) + runOverhead})
+		front = append(front, r)
+	})
+	if rest := l.cursor.rest; len(rest) > 0 {
+		front = append(front, run{data: rest, begin: l.cursor.begin, memory: m.retain(l.memory)})
+	}
+	for _, r := range front {
+		l.queued += len(r.data)
+	}
+	m.release(l.memory)
+	l.cursor, l.isReady, l.memory, l.queue = cursor{}, false, nil, append(front, l.queue...)
+}
+
+const (
+	pieceSize   = 16 << 10 // lets the open pieces of many lanes share the CPU's cache
+	runOverhead = 160      // the memory that a run needs beside its data
+)
 
 // rewind makes a lane fetch a run, and all after it, again.
 func (l *lane) rewind(r run) {
@@ -93,7 +124,7 @@ func (m *merge) cutRun(r run, end int64, put func(run)) {
 			whole := c
 			_ = c.open(nil) // only decompression can fail
 			if ok, _ := c.next(); ok {
-				m.cutBatch(&c, put)
+				m.cutBatch(&c, m.file.slot, put)
 				continue
 			}
 			c = whole // the lane finds the error at its turn
@@ -106,12 +137,12 @@ func (m *merge) cutRun(r run, end int64, put func(run)) {
 	}
 }
 
-// cutBatch passes a cursor's current record and the rest of its batch to put, as uncompressed batches of about a slot.
-func (m *merge) cutBatch(c *cursor, put func(run)) {
+// cutBatch passes a cursor's current record and the rest of its batch to put, as uncompressed batches of about this size.
+func (m *merge) cutBatch(c *cursor, size int, put func(run)) {
 	for ok, err := true, error(nil); ok; {
 		r := run{begin: c.Offset, hasTime: true, time: c.Timestamp}
-		m.scratch = c.Cut(m.scratch[:0], m.file.slot)
-		r.data, c.begin = m.scratch, c.Offset+1
+		m.cut = c.Cut(m.cut[:0], size)
+		r.data, c.begin = m.cut, c.Offset+1
 		put(r)
 		if ok, err = c.next(); err != nil {
 			// A header that promises records without a body makes the lane fail at its turn, after the intact ones.

@@ -76,7 +76,10 @@ func (r *Reader) decode(c *Chunk, s Span) (rest Chunk) {
 	decompress := r.Decompress
 	if decompress == nil {
 		var buffer scratch
-		decompress = func(b record.Batch) ([]byte, error) { return buffer.decompressTo(nil, b) }
+		decompress = func(b record.Batch) ([]byte, error) {
+			body, err := buffer.decompress(b)
+			return keep(nil, body), err
+		}
 	}
 	for memory := r.memory.response(); len(rest.runs) > 0; rest.runs = rest.runs[1:] {
 		for at := newCursor(rest.runs[0], s.End); len(at.rest) > 0; {

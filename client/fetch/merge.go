@@ -20,16 +20,17 @@ import (
 //  2. A lane's time is at most that of its first record, and equal to it once that is known. It never becomes
 //     unknown again, so evictions cannot prevent progress.
 type merge struct {
-	lanes   lanes // those with records left
-	count   int   // of lanes at the start
-	budget  allowance
-	held    int // bytes of memory that lanes keep alive
-	limit   int // of held, at which fit evicts
-	dropped int // bytes that have to be fetched again
-	batch   int // the size of the largest batch so far
-	file    spillFile
-	scratch scratch
-	record  kgo.Record // for Take, which must not keep it
+	lanes       lanes // those with records left
+	count       int   // of lanes at the start
+	budget      allowance
+	held        int // bytes of memory that lanes keep alive
+	limit       int // of held, at which fit evicts
+	dropped     int // bytes that have to be fetched again
+	batch       int // the size of the largest batch so far
+	file        spillFile
+	scratch     scratch
+	cut, packed []byte     // buffers of cutBatch and repack
+	record      kgo.Record // for Take, which must not keep it
 }
 
 // lane has the batches of a partition that wait for other partitions' records.
@@ -171,12 +172,16 @@ func (m *merge) emit(bytes int, skip bool, take func(*kgo.Record) bool) (more, i
 // reports false if the lane is empty.
 func (m *merge) advance(l *lane) bool {
 	var err error
+	needsRepack := false
 	switch c := &l.cursor; {
 	case l.isReady:
 	case len(c.rest) > 0:
 		err = c.open(func(b record.Batch) ([]byte, error) {
-			body, err := m.scratch.decompressTo(l.body, b)
-			m.held, l.body = m.held+cap(body)-cap(l.body), body
+			body, err := m.scratch.decompress(b)
+			if needsRepack = m.isWorthRepacking(l, b, len(body)); !needsRepack {
+				body = keep(l.body, body)
+				m.held, l.body = m.held+cap(body)-cap(l.body), body
+			}
 			return body, err
 		})
 	case len(l.queue) > 0:
@@ -193,7 +198,9 @@ func (m *merge) advance(l *lane) bool {
 		l.stream.abandon(l.id, l.position, l.cursor.begin, err)
 		m.clear(l)
 	case l.isReady:
-		l.time = l.cursor.Timestamp
+		if l.time = l.cursor.Timestamp; needsRepack {
+			m.repack(l)
+		}
 	case wasReady:
 		l.time = m.endBatch(l)
 	}

@@ -87,15 +87,20 @@ func describeRecord(r *kgo.Record) string {
 // randomLanes returns partitions whose first batches need several times the least allowance. Some records exceed a
 // lane's share, and times are equal or out of order.
 func randomLanes(random *rand.Rand) (lists [][]*kgo.Record) {
-	for range 40 {
+	for p := range 40 {
 		var list []*kgo.Record
+		patternWords := 1 + p%2*100 // every other partition compresses well enough to be repacked
 		for i := range random.IntN(400) {
 			size := 2000
 			if random.IntN(200) == 0 {
 				size = 200_000
 			}
+			var pattern []byte
+			for range patternWords {
+				pattern = binary.BigEndian.AppendUint32(pattern, random.Uint32())
+			}
 			list = append(list, &kgo.Record{Timestamp: time.UnixMilli(int64(1000 + i + random.IntN(5))),
-				Value:   bytes.Repeat(binary.BigEndian.AppendUint32(nil, random.Uint32()), size/4),
+				Value:   bytes.Repeat(pattern, size/len(pattern)),
 				Headers: []kgo.RecordHeader{{Key: fmt.Sprint(i % 3), Value: []byte{byte(i)}}}})
 		}
 		lists = append(lists, list)
@@ -229,6 +234,9 @@ func TestMergeFitsItsBudget(t *testing.T) {
 		if taken != lanes*count || most > int(m.budget) || m.held != 0 || len(m.file.free) != int(m.file.slots) {
 			t.Errorf("%v: took %d records with %d of %d bytes; %d bytes are left, and %d of %d slots are free", codec, taken, most,
 				m.budget, m.held, len(m.file.free), m.file.slots)
+		}
+		if hasSpilled := m.file.slots > 0; hasSpilled != (codec == record.Uncompressed) {
+			t.Errorf("%v: the file has %d slots, but only repacked batches fit the memory", codec, m.file.slots)
 		}
 	}
 }

@@ -72,6 +72,15 @@ func (c *Cursor) Cut(dst []byte, size int) []byte {
 	return dst
 }
 
+// CompressCut appends a result of Cut in compressed form.
+func CompressCut(dst []byte, cut Batch, codec Codec) []byte {
+	at := len(dst)
+	dst = codec.Compress(append(dst, cut[:HeaderSize]...), cut.Body(), DefaultLevel)
+	binary.BigEndian.PutUint32(dst[at+posLength:], uint32(len(dst)-at-lengthOverhead))
+	dst[at+posAttributes+1] |= byte(codec)
+	return dst
+}
+
 // Truncated returns an uncompressed batch with the header's count of records, but none in its body. Its Cursor fails.
 func (c *Cursor) Truncated() Batch {
 	b := Batch(bytes.Clone(c.batch[:HeaderSize]))
