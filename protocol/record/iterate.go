@@ -65,7 +65,8 @@ func RecordsFromClient(b Batch, limit int, fn func(*Record) bool) error {
 
 // eachRecord calls fn for each record in the decompressed body of a batch.
 func eachRecord(b Batch, body []byte, fn func(*Record) bool) error {
-	for c := b.Cursor(body); ; {
+	c := b.Cursor(body) // it escapes, so as a loop variable it would be allocated for each record
+	for {
 		if ok, err := c.Next(); !ok || !fn(&c.Record) {
 			return err
 		}
