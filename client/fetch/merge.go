@@ -15,9 +15,9 @@ import (
 
 // merge orders the records of several partitions by time. Its invariants:
 //
-//  1. The next record is the earliest of the partitions' first records, and among equals that of the
+//  1. The next record is the earliest of the partitions' first records, and among equals the one from the
 //     first topic and partition. So the order does not depend on how responses divide the records.
-//  2. A lane's time is at most that of its first record, and equal to it once that is known. It never becomes
+//  2. A lane's time is at most its first record's, and equal to it once that is known. It never becomes
 //     unknown again, so evictions cannot prevent progress.
 type merge struct {
 	lanes       lanes // those with records left

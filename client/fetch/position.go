@@ -77,7 +77,7 @@ func (s *stream) advance(f *fetched, at *position, c *Chunk) {
 		if errors.Is(c.Err, kerr.UnknownTopicID) {
 			at.unknownIDs++
 		}
-		// The time of the attempt counts, not that of its result: the output can block for long.
+		// An attempt counts from its start, not from its result: the output can block for long.
 		switch waited := f.began.Sub(at.failing); {
 		case at.unknownIDs > maxUnknownIDs:
 			miss(fmt.Errorf("the topic was deleted: %w", c.Err))

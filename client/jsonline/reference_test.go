@@ -54,7 +54,7 @@ type listedHeader struct {
 }
 
 // moment is the time of a record. JSON has the format of RFC 3339, which ends with the year 9999.
-// Later times, such as those of a producer that counts microseconds, are numbers of milliseconds.
+// Later times, as from a producer that counts microseconds, are numbers of milliseconds.
 type moment struct{ time.Time }
 
 func (m moment) MarshalJSON() ([]byte, error) {

@@ -20,8 +20,8 @@ func consumeCommand(p process) *cobra.Command {
 		Use:   "consume topic...",
 		Short: "Print the records of topics",
 		Long: `Print the records of topics, up to their current end offsets. Partitions are merged by time, and
-each keeps its order. Batches that exceed the memory wait in a private file in TMPDIR. With --follow,
-records are printed as they arrive.
+each keeps its order. Batches that exceed the memory wait in a private file in TMPDIR.
+With --follow, records are printed as they arrive.
 
 No consumer group is used, so other consumers are not affected. Aborted records are skipped. The
 command waits up to 5 seconds for open transactions, and fails if one still hides committed records.
