@@ -200,8 +200,8 @@ type reader struct {
 	toTerminal bool // asking the system for each record would take longer than printing it
 }
 
-// writeSize is how much text is written at a time. It fits a pipe, and the CPU's cache.
-const writeSize = 64 << 10
+// writeSize is how much text is written at a time. It fits the CPU's cache, and smaller writes to a file cost more.
+const writeSize = 256 << 10
 
 // lookAgain is how often Consume looks for new partitions of a topic that it follows.
 var lookAgain = 10 * time.Second
