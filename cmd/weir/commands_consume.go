@@ -78,7 +78,7 @@ The flags can be combined: --last 10 --since 1h prints at most 10 records, none 
 			}
 			f.findRegistry(&what.Schemas)
 			obeyMemoryLimit()
-			postponeCollection()
+			defer postponeCollection()()
 			return interruptible(func(ctx context.Context) error {
 				return commands.Consume(ctx, f.options(), f.streams(), what)
 			})

@@ -5,6 +5,7 @@ import (
 	"runtime"
 	"runtime/debug"
 	"runtime/metrics"
+	"sync"
 
 	"weir/internal/sys/budget"
 )
@@ -18,11 +19,15 @@ func ballast() []byte { return make([]byte, min(16<<20, budget.Process().Limits.
 
 // postponeCollection lets the heap reach 64 MiB, or the memory limit, before the next garbage collection. It suits a
 // command that recycles its buffers: while its heap grows to their size, collections free nothing.
-func postponeCollection() {
-	if os.Getenv("GOGC") == "" {
-		debug.SetGCPercent(16 * usualPercent) // the runtime's least heap is 4 MiB for each 100 percent
-		runtime.AddCleanup(new([64]byte), func(percent int) { debug.SetGCPercent(percent) }, usualPercent)
+// The setting is undone once, by that collection or by end, so it cannot overwrite a later one.
+func postponeCollection() (end func()) {
+	if os.Getenv("GOGC") != "" {
+		return func() {}
 	}
+	debug.SetGCPercent(16 * usualPercent) // the runtime's least heap is 4 MiB for each 100 percent
+	end = sync.OnceFunc(func() { debug.SetGCPercent(usualPercent) })
+	runtime.AddCleanup(new([64]byte), func(end func()) { end() }, end)
+	return end
 }
 
 const (

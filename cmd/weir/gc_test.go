@@ -23,6 +23,17 @@ func TestLimitGarbage(t *testing.T) {
 	awaitPercent(t, usualPercent)
 }
 
+func TestPostponedCollectionEndsOnce(t *testing.T) {
+	t.Setenv("GOGC", "")
+	defer debug.SetGCPercent(readPercent())
+	end := postponeCollection()
+	awaitPercent(t, usualPercent)
+	debug.SetGCPercent(largePercent)
+	if end(); readPercent() != largePercent {
+		t.Errorf("GOGC is %d, want the later setting %d", readPercent(), largePercent)
+	}
+}
+
 func TestHeapYieldsToTmpfs(t *testing.T) {
 	for _, c := range []struct{ limit, cgroup, tmpfs, want int64 }{ // in MiB
 		{128, 128, 0, 76}, {128, 128, 10, 66}, {128, 128, 50, 39}, {128, 1024, 500, 76},
