@@ -6,7 +6,7 @@
 // credentials of sessions. login.go authenticates each request, and watch.go ends the long responses
 // of revoked users.
 //
-// Start with New in console.go, which lists the pages. Each page has a file and a template in
+// Start with routes.go, which lists the pages. Each page has a file and a template in
 // pages/. To show the records of a topic, records.go parses the query and scan.go fetches the
 // records from the brokers. text.go converts the bytes of records to text that is safe to show.
 // schemas.go lists the subjects of a schema registry, and encode.go writes records with schemas.

@@ -3,7 +3,6 @@ package console
 import (
 	"net/http"
 	"os/exec"
-	"strings"
 	"testing"
 	"testing/synctest"
 )
@@ -29,8 +28,7 @@ func TestScriptReconnectsUntilDenied(t *testing.T) {
 	if exec.CommandContext(t.Context(), "node", "-e", "Response").Run() != nil {
 		t.Skip("needs Node.js to run the script; make test requires only Go")
 	}
-	script := string(must(static.ReadFile("static/console.js")))
-	script, _, _ = strings.Cut(script, "// refresh loads")
+	script := string(must(static.ReadFile("static/events.js")))
 	out, err := exec.CommandContext(t.Context(), "node", "--no-warnings", "-e", script+`
 const responses = [new Response(': hi\n\ndata: "a"\n\ndata: "cut'),
   new Response("<html>", {status: 502, headers: {"Content-Type": "text/html"}}),

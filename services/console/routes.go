@@ -1,0 +1,61 @@
+package console
+
+import (
+	"net/http"
+	"slices"
+)
+
+func (s *Console) addRoutes() {
+	s.page("GET /{$}", s.topics)
+	s.page("GET /topics/{topic}", s.records)
+	s.form("/create", showNewTopic, s.createTopic)
+	s.form("/topics/{topic}/partitions", s.partitions, s.addPartitions)
+	s.page("GET /topics/{topic}/usage", showUsage)
+	s.form("/topics/{topic}/settings", showSettings, changeSetting)
+	s.form("/topics/{topic}/empty", showDeletions, deleteRecords)
+	s.form("/topics/{topic}/produce", s.newRecord, s.produce)
+	s.page("GET /topics/{topic}/import", s.showImport)
+	s.route("POST /topics/{topic}/import", s.importLines)
+	s.page("GET /topics/{topic}/redrive", s.showRedrive)
+	s.events("POST /topics/{topic}/redrive", s.redriveEvents)
+	s.form("/topics/{topic}/delete", s.confirmDelete, s.deleteTopic)
+	s.page("GET /topics/{topic}/{partition}/{offset}", s.record)
+	s.form("/brokers", showBrokers, changeBrokers)
+	s.page("GET /brokers/cancel", confirmCancellation)
+	s.form("/brokers/{broker}", showBroker, changeBroker)
+	s.page("GET /brokers/{broker}/partitions", showHeld)
+	s.form("/brokers/{broker}/remove", showRemoval, changeRemoval)
+	s.form("/move", showPlan, movePartitions)
+	s.page("GET /groups", showGroups)
+	s.form("/group", s.group, s.changeGroup)
+	s.page("GET /group/offsets", s.offsets)
+	s.page("GET /group/delete", confirmGroupDeletion)
+	s.form("/group/settings", showGroupSettings, changeGroupSetting)
+	s.page("GET /findings", showFindings)
+	s.page("GET /schemas", showSubjects)
+	s.form("/subject", showSubject, changeSubject)
+	s.form("/subject/new", showRegistration, registerSchema)
+	s.form("/subject/delete", confirmUnregister, unregister)
+	s.form("/users", s.users, s.deleteUser)
+	s.form("/users/new", s.showPassword, s.setPassword)
+	s.page("GET /users/delete", s.confirmUserDeletion)
+	s.form("/quotas", showQuotas, changeQuota)
+	s.page("GET /quotas/delete", confirmQuotaRemoval)
+	s.form("/acls", s.acls, s.changeACL)
+	s.page("GET /acls/delete", s.confirmACLDeletion)
+	s.page("/", func(*cluster, *http.Request) (*page, error) { return nil, notFound("Page not found.") })
+	s.admit("GET /topics/{topic}/{partition}/{offset}/{part}", s.download)
+	s.admit("GET /topics/{topic}/file", s.saveRecords)
+	s.events("GET /topics/{topic}/follow", s.followRecords)
+	s.page("GET /trace", s.trace)
+	s.events("GET /trace/events", s.traceEvents)
+	s.route("GET /login", s.showLogin)
+	s.route("POST /login", s.logIn)
+	s.route("GET "+oidcPath, s.beginOIDC)
+	s.route("GET "+callbackPath, s.finishOIDC)
+	s.route("POST /logout", s.logOut)
+	s.route("GET /static/", serveStatic)
+}
+
+// Routes returns the patterns of all handlers, in the syntax of http.ServeMux.
+func (s *Console) Routes() []string { return slices.Clone(s.routes) }
