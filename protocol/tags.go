@@ -25,6 +25,7 @@ const (
 	SicknessTag     = 10_001     // a controller.Sickness
 	SurveyTag       = 10_000     // the health of all nodes: see internal/report/status
 	SurvivorTag     = 10_001     // marks a share group that had members during a reset
+	WritersTag      = 10_002     // who has written to each topic: see internal/report/flow
 )
 
 // KafkaFilesSource is the source that a broker reports for records in Kafka's segments. Clients of
@@ -81,6 +82,7 @@ var PrivateTags = []PrivateTag{
 	{Number: SicknessTag, Key: kmsg.BrokerHeartbeat, Reads: ReachesNothing, Changes: ReachesAllTopics, NodesOnly: true},
 	{Number: SurveyTag, Key: kmsg.DescribeQuorum, Reads: ReachesNodes, Changes: ReachesNothing},
 	{Number: SurvivorTag, Key: -1, Reads: ReachesNothing, Changes: ReachesNamed, NodesOnly: true},
+	{Number: WritersTag, Key: kmsg.DescribeTopicPartitions, Reads: ReachesNamed, Changes: ReachesNothing},
 }
 
 // LastRecovery identifies the last run of weir cluster recover in a cluster. The zero value means that there was none.

@@ -102,6 +102,19 @@ func (r Report) Problems(group string, topics []string) (names []string) {
 
 var blocking = []Name{StuckOffset, RepeatedDelivery, UncommittedDelivery, MissingTopic, UnassignedPartitions}
 
+// IsNoteworthy reports whether a finding is more than a fact that healthy clients have too.
+func (f Finding) IsNoteworthy() bool {
+	return f.Severity != Fact || f.Name == RejectedRequests || slices.Contains(blocking, f.Name)
+}
+
+// ConcernsProducer reports whether a finding about a topic names a client that writes to it.
+func (f Finding) ConcernsProducer(c Client) bool {
+	if f.Name == OpenTransaction { // it can also name a consumer
+		return strings.HasPrefix(f.Evidence, "A transaction of "+c.String()+" ")
+	}
+	return strings.Contains(f.Evidence, c.String()+" ")
+}
+
 // IsDisconnected reports whether the findings of a group say that a member's connection is closed.
 func IsDisconnected(all []Finding, member string) bool {
 	instance := memberInstance(member)

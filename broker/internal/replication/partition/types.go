@@ -54,6 +54,7 @@ type AppendResult struct {
 	Code         protocol.Code
 	Message      string // for the client; may be empty
 	BaseOffset   int64  // -1 after an error
+	Records      int64  // that were appended; 0 for a duplicate
 	AppendTimeMs int64  // -1 with CreateTime
 	LogStart     int64
 	RecordErrors []protocol.RecordError

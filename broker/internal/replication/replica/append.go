@@ -186,7 +186,8 @@ func (r *replica) appendRecords(
 			if r.topic.cfg.LogAppendTime {
 				res.AppendTimeMs = now
 			}
-			r.topic.meter[metrics.MessagesIn].Add(out.Next - out.Base)
+			res.Records = out.Next - out.Base
+			r.topic.meter[metrics.MessagesIn].Add(res.Records)
 			r.topic.meter[metrics.BytesIn].Add(int64(len(a.Records)))
 			res.NewestMs = a.Set.MaxTimestamp
 			res.IsExpired = r.isExpired(now, res.NewestMs)

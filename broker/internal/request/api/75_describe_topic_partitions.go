@@ -14,7 +14,7 @@ import (
 //
 // Versions: 0 flexible (KIP-966).
 // Needs: DESCRIBE on Topic.
-// Differs from Kafka: A request with Weir's tagged field gets the findings about topics instead.
+// Differs from Kafka: A request with one of Weir's tagged fields gets the findings or the producers of topics instead.
 
 func describeTopicPartitions(
 	s *Server, c *Call, q *kmsg.DescribeTopicPartitionsRequest,

@@ -7,6 +7,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/report/findings"
+	"weir/internal/report/flow"
+	"weir/internal/report/tagged"
+	"weir/protocol"
 	"weir/security/acl"
 )
 
@@ -15,9 +18,24 @@ func (s *Server) onListGroups(c *Call, q *kmsg.ListGroupsRequest) Response {
 	return respondWithFindings(s, c, &q.UnknownTags, findings.NewGroupsResponse)
 }
 
-// onDescribeTopicPartitions returns the findings about topics if the request asks for them, and otherwise nil.
+// onDescribeTopicPartitions returns the writers of topics or their findings if the request asks for them, and otherwise nil.
 func (s *Server) onDescribeTopicPartitions(c *Call, q *kmsg.DescribeTopicPartitionsRequest) Response {
+	if s.Observer != nil && tagged.Has(&q.UnknownTags, protocol.WritersTag) {
+		return s.describeWriters(c)
+	}
 	return respondWithFindings(s, c, &q.UnknownTags, findings.NewTopicsResponse)
+}
+
+// describeWriters shows clients to the same users as the findings about their topics do.
+func (s *Server) describeWriters(c *Call) Response {
+	all, status := s.Observer.Writers()
+	all = slices.DeleteFunc(all, func(w flow.Writer) bool { return !s.allows(c.Session, acl.Describe, acl.Topic, w.Topic) })
+	for i := range all {
+		if w := &all[i]; w.TransactionalID != "" && !s.allows(c.Session, acl.Describe, acl.TransactionalID, w.TransactionalID) {
+			w.Client, w.IsHidden = findings.Client{}, true
+		}
+	}
+	return flow.NewResponse(c.Header.Version, all, status)
 }
 
 // respondWithFindings responds to one of the two requests for findings. Each evaluates the rules, and

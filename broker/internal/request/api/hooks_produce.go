@@ -24,6 +24,9 @@ func (h hooks) onAppended(o *produceOp, q *kmsg.ProduceRequest, i, j int) {
 	case h.observed == nil:
 	case o.result.Code == protocol.None:
 		h.s.Observer.Produced(h.observed, o.topics[i].topic, p.Partition, o.result.BaseOffset, p.Records, q.TransactionID)
+		if o.result.Records > 0 {
+			h.s.Observer.Appended(h.observed, o.topics[i].topic, o.result.Records, q.TransactionID)
+		}
 		if h.noteRecords(); h.s.Faults != nil {
 			h.s.Faults.Activity.NoteTopic(o.topics[i].topic.Name, h.s.Now())
 		}

@@ -61,6 +61,7 @@ type Observer struct {
 	watchUntil [256]atomic.Int64
 	// mayHaveTxns is set by whatever can reveal an open transaction.
 	mayHaveTxns atomic.Bool
+	writers     writers
 
 	mu      sync.Mutex
 	rules   *findings.Rules
@@ -84,12 +85,14 @@ func New(c Config) *Observer {
 		Stall:  c.Settings.Duration("findings.stall.ms"),
 		Expiry: c.Settings.Duration("findings.expiry.ms"),
 	}
-	return &Observer{
+	o := &Observer{
 		cfg: c, times: times, rules: findings.New(times),
 		work: make(chan struct{}, 1), queries: make(chan chan struct{}),
 		members: map[memberKey]membership{}, committedReaders: map[*Conn]struct{}{},
 		consumers: map[*Conn]struct{}{}, uses: map[int64]findings.ProducerUse{},
 	}
+	o.writers.reset(c.Now())
+	return o
 }
 
 func (o *Observer) wake() {
@@ -263,6 +266,7 @@ func (o *Observer) ForgetGroup(group string) {
 
 // Reset removes all facts and findings, except what describes open connections.
 func (o *Observer) Reset() {
+	o.writers.reset(o.cfg.Now())
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.rules, o.batches, o.gaps = findings.New(o.times), nil, nil
