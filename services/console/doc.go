@@ -10,7 +10,7 @@
 // pages/. To show the records of a topic, records.go parses the query and scan.go fetches the
 // records from the brokers. text.go converts the bytes of records to text that is safe to show.
 // schemas.go lists the subjects of a schema registry, and encode.go writes records with schemas.
-// clusters.go puts the consoles of several clusters behind one address.
+// flow.go draws who writes and reads each topic. clusters.go puts the consoles of several clusters behind one address.
 //
 // A column in the list of topics needs a field of topicRow in overview.go, an entry of topicColumns
 // in topics.go, and a cell at the same position in pages/topics.html.

@@ -31,6 +31,8 @@ func (s *Console) addRoutes() {
 	s.page("GET /group/offsets", s.offsets)
 	s.page("GET /group/delete", confirmGroupDeletion)
 	s.form("/group/settings", showGroupSettings, changeGroupSetting)
+	s.page("GET /flow", showFlow)
+	s.page("GET /flow/key", s.followKey)
 	s.page("GET /findings", showFindings)
 	s.page("GET /schemas", showSubjects)
 	s.form("/subject", showSubject, changeSubject)
