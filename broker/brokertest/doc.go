@@ -11,7 +11,8 @@
 // closed when the test ends, so tests may run in parallel. If the test fails, its output has the
 // brokers' warnings, and a summary of their clients, topics, groups and findings. A test that shares a
 // broker gets the summary if it calls [Reset] or [Control]. With WEIR_KEEP_FAILED=1, a failed test
-// pauses until it is interrupted, and its brokers keep running.
+// pauses until it is interrupted, and its brokers keep running. With WEIR_REPORT_DIR, it saves an HTML
+// report in that directory.
 //
 // Configs are Kafka's, and [Set] changes them. The defaults make tests faster: brokers do not wait for the
 // disk, a new group does not wait three seconds for more members, and in real time test.timing is quick.

@@ -71,6 +71,13 @@ func showSummary(t testing.TB, api *control.Control) {
 	if summary.Text != "" {
 		t.Logf("brokertest: summary of the brokers:\n%s", summary.Text)
 	}
+	if reportDir != "" {
+		if path, err := saveReport(t.Name(), api); err != nil {
+			t.Logf("brokertest: cannot save the report of the brokers: %v", err)
+		} else {
+			t.Logf("brokertest: report of the brokers: %s", path)
+		}
+	}
 	// No other process can reach a virtual network.
 	if _, isVirtual := networks.Load(api); os.Getenv("WEIR_KEEP_FAILED") != "1" || isVirtual {
 		return

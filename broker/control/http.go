@@ -80,7 +80,7 @@ func (c *Control) serve(w http.ResponseWriter, r *http.Request) (any, error) {
 	if err := new(http.CrossOriginProtection).Check(r); err != nil {
 		return nil, &statusError{http.StatusForbidden, err.Error()}
 	}
-	if subject, _, _ := strings.Cut(name, "/"); subject != "summary" && subject != "explore" {
+	if subject, _, _ := strings.Cut(name, "/"); !slices.Contains([]string{"summary", "report", "explore"}, subject) {
 		c.faults.Activity.Uses.Add(1)
 	}
 	timeout := DefaultTimeout
@@ -172,6 +172,7 @@ func (c *Control) operations() []httpOperation {
 		{"groups/rewind", &rewind, func(ctx context.Context) (any, error) { return nil, c.Rewind(ctx, rewind) }},
 		{"findings/list", &none, func(ctx context.Context) (any, error) { return c.Findings(ctx) }},
 		{"summary/get", &none, func(ctx context.Context) (any, error) { return c.Summary(ctx) }},
+		{"report/get", &none, func(ctx context.Context) (any, error) { return c.Report(ctx) }},
 		{"faults/add", &spec, func(context.Context) (any, error) { return spec.run(c) }},
 		{"faults/get", &hits, func(ctx context.Context) (any, error) { return c.WaitFault(ctx, hits.ID, int(hits.Hits)) }},
 		{"faults/remove", &id, func(context.Context) (any, error) { return c.RemoveFault(id.ID) }},

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -14,6 +15,7 @@ import (
 	"weir/broker/internal/coordinator/group"
 	"weir/broker/internal/request/api"
 	"weir/protocol/record"
+	"weir/schema/recordjson"
 )
 
 // Summary describes the brokers' state for the output of a failed test.
@@ -85,8 +87,8 @@ func (s section) String() string {
 	return s.title + ":\n  " + strings.Join(s.entries, "\n  ") + "\n"
 }
 
-// mostRecent splits a list into the n entries that were active last, and the others. Ties keep their order.
-func mostRecent[T any](all []T, n int, activeAt func(T) time.Time) (recent, others []T) {
+// byActivity sorts a list so that the entries that were active last come first. Ties keep their order.
+func byActivity[T any](all []T, activeAt func(T) time.Time) []T {
 	type timed struct {
 		entry T
 		at    time.Time
@@ -99,6 +101,10 @@ func mostRecent[T any](all []T, n int, activeAt func(T) time.Time) (recent, othe
 	for i := range sorted {
 		all[i] = sorted[i].entry
 	}
+	return all
+}
+
+func splitAt[T any](all []T, n int) (first, others []T) {
 	n = min(n, len(all))
 	return all[:n], all[n:]
 }
@@ -135,7 +141,7 @@ func (c *Control) summarizeClients() string {
 func (c *Control) summarizeFindings(ctx context.Context) section {
 	began := c.now(ctx)
 	found, err := c.Findings(ctx)
-	shown, others := mostRecent(slices.Concat(found.Findings, found.Facts), summaryFindings, func(f Finding) time.Time {
+	all := byActivity(slices.Concat(found.Findings, found.Facts), func(f Finding) time.Time {
 		switch {
 		case f.LastSeen.Before(began):
 			return f.LastSeen
@@ -144,6 +150,7 @@ func (c *Control) summarizeFindings(ctx context.Context) section {
 		}
 		return cmp.Or(c.faults.Activity.OfTopic(f.Topic), f.FirstSeen)
 	})
+	shown, others := splitAt(all, summaryFindings)
 	s := section{title: "Findings", omitted: len(others), err: err}
 	for _, f := range shown {
 		s.entries = append(s.entries, f.String())
@@ -154,12 +161,10 @@ func (c *Control) summarizeFindings(ctx context.Context) section {
 	return s
 }
 
-// summarizeGroups adds a line for each group. A stuck group can be less active than the others, so the remark names
-// those that have members and lag.
-func (v view) summarizeGroups(ctx context.Context, s *section) {
-	var names, behind []string
-	isEmpty := map[string]bool{}
-	s.err = eachRunning(ctx, v.control, func(ctx context.Context, s *api.Server) error {
+// groupsByActivity returns the groups of applications, those that were active last first.
+func (v view) groupsByActivity(ctx context.Context) (names []string, isEmpty map[string]bool, err error) {
+	isEmpty = map[string]bool{}
+	err = eachRunning(ctx, v.control, func(ctx context.Context, s *api.Server) error {
 		all, err := listGroups(ctx, s)
 		for _, g := range all {
 			if g.ProtocolType != group.RegistryProtocol {
@@ -168,11 +173,19 @@ func (v view) summarizeGroups(ctx context.Context, s *section) {
 		}
 		return err
 	})
-	if s.err == nil && len(names) == 0 && v.control.notRunning() != "" {
-		s.err = errors.New("a stopped broker may coordinate groups")
+	if err == nil && len(names) == 0 && v.control.notRunning() != "" {
+		err = errors.New("a stopped broker may coordinate groups")
 	}
-	shown, others := mostRecent(sortedSet(names), summaryGroups, v.control.activityOfGroup)
-	s.omitted = len(others)
+	return byActivity(sortedSet(names), v.control.activityOfGroup), isEmpty, err
+}
+
+// summarizeGroups adds a line for each group. A stuck group can be less active than the others, so the remark names
+// those that have members and lag.
+func (v view) summarizeGroups(ctx context.Context, s *section) {
+	var behind []string
+	names, isEmpty, err := v.groupsByActivity(ctx)
+	shown, others := splitAt(names, summaryGroups)
+	s.omitted, s.err = len(others), err
 	for i, name := range slices.Concat(shown, slices.DeleteFunc(others, func(name string) bool { return isEmpty[name] })) {
 		switch g, err := v.describeGroup(ctx, name, scope{withGone: true}); {
 		case err != nil:
@@ -200,15 +213,23 @@ func (c *Control) activityOfGroup(name string) time.Time {
 	return slices.MaxFunc(times, time.Time.Compare)
 }
 
+// lags returns the lag in each topic, which is 0 where the group has caught up.
+func (g *Group) lags() map[string]int64 {
+	lags := map[string]int64{}
+	for _, p := range g.Partitions {
+		var lag int64
+		if !p.CaughtUp {
+			lag = max(p.Lag, 1) // an open transaction counts
+		}
+		lags[p.Topic] += lag
+	}
+	return lags
+}
+
 // summary returns a line with the group's largest lags.
 func (g *Group) summary() string {
-	lags, topics := map[string]int64{}, []string{}
-	for _, p := range g.Partitions {
-		if topics = append(topics, p.Topic); !p.CaughtUp {
-			lags[p.Topic] += max(p.Lag, 1) // an open transaction counts
-		}
-	}
-	topics = sortedSet(topics)
+	lags := g.lags()
+	topics := slices.Sorted(maps.Keys(lags))
 	slices.SortStableFunc(topics, func(a, b string) int { return cmp.Compare(lags[b], lags[a]) })
 	line := fmt.Sprintf("%s: %s, members: %d", printable([]byte(g.Name)), g.State, len(g.Members))
 	for _, topic := range topics[:min(len(topics), summaryLags)] {
@@ -223,51 +244,61 @@ func (g *Group) summary() string {
 	return line
 }
 
-// summarizeTopics adds an entry for each topic. Timestamps do not order them, because clients choose those.
-func (v view) summarizeTopics(ctx context.Context, s *section) {
-	var names []string
+// topicsByActivity returns the topics of applications, those that were active last first. Timestamps do not order
+// them, because clients choose those.
+func (v view) topicsByActivity() (names []string) {
 	for t := range v.Topics() {
 		if !strings.HasPrefix(t.Name, "__") && t.Name != v.server.SchemaTopic {
 			names = append(names, t.Name)
 		}
 	}
-	shown, others := mostRecent(sortedSet(names), summaryTopics, v.control.faults.Activity.OfTopic)
+	return byActivity(sortedSet(names), v.control.faults.Activity.OfTopic)
+}
+
+// summarizeTopics adds an entry for each topic.
+func (v view) summarizeTopics(ctx context.Context, s *section) {
+	shown, others := splitAt(v.topicsByActivity(), summaryTopics)
 	s.omitted = len(others)
 	for _, topic := range shown {
-		records, note := v.newestRecords(ctx, topic, len(v.Topic(topic).Partitions))
+		records, note := v.newestRecords(ctx, topic, summaryRecords)
 		if s.err = ctx.Err(); s.err != nil {
 			return
 		}
-		// A registry that does not respond must not use up the caller's time.
-		decodeCtx, cancel := context.WithTimeout(ctx, 200*time.Millisecond)
-		_ = v.control.decode(decodeCtx, records) // the bytes are shown instead
-		cancel()
 		entry := topic + note
 		for _, r := range records {
 			entry += fmt.Sprintf("\n    partition %d, offset %d: key %s, value %s", r.Partition, r.Offset,
-				readable(r.Key, r.ReadableKey), readable(r.Value, r.ReadableValue))
-			var headers []string // a dead letter has its reason there
-			for _, h := range r.Headers {
-				headers = append(headers, fmt.Sprintf("%s=%s", h.Key, h.Value))
-			}
-			if len(headers) > 0 {
-				entry += ", headers " + printable([]byte(strings.Join(headers, ", ")))
+				readable(summaryText, r.Key, r.ReadableKey), readable(summaryText, r.Value, r.ReadableValue))
+			if len(r.Headers) > 0 { // a dead letter has its reason there
+				entry += ", headers " + r.printableHeaders(summaryText)
 			}
 		}
 		s.entries = append(s.entries, entry)
 	}
 }
 
-// newestRecords returns the last records that a read_committed consumer gets, oldest first, and a remark.
-func (v view) newestRecords(ctx context.Context, topic string, partitions int) (newest []Record, note string) {
+func (r *Record) printableHeaders(limit int) string {
+	if len(r.Headers) == 0 {
+		return ""
+	}
+	var headers []string
+	for _, h := range r.Headers {
+		headers = append(headers, fmt.Sprintf("%s=%s", h.Key, h.Value))
+	}
+	return printableUpTo(limit, []byte(strings.Join(headers, ", ")))
+}
+
+// newestRecords returns the last n records that a read_committed consumer gets, decoded and oldest first, and a remark.
+func (v view) newestRecords(ctx context.Context, topic string, n int) (newest []Record, note string) {
 	const lookBack, furthest = 16, 4096 // offsets, because markers and aborted records have some
-	for p := range int32(partitions) {
+	for p := range int32(len(v.Topic(topic).Partitions)) {
 		b, err := v.bounds(ctx, topic, p)
 		var last []Record
-		for back := int64(lookBack); err == nil && len(last) == 0 && back <= furthest; back *= lookBack {
+		hasOlder := true
+		for back := int64(max(lookBack, 2*n)); err == nil && len(last) < n && hasOlder && back <= furthest; back *= lookBack {
 			s := scan{topic: topic, partition: p, next: max(b.start, b.stable-back), end: b.stable, committed: true}
+			last, hasOlder = last[:0], s.next > b.start
 			err = v.scan(ctx, &s, batchBytes, func(r *record.Record) bool {
-				last = append(last[max(len(last)+1-summaryRecords, 0):], copyRecord(topic, p, r))
+				last = append(last[max(len(last)+1-n, 0):], copyRecord(topic, p, r))
 				return true
 			})
 		}
@@ -281,22 +312,30 @@ func (v view) newestRecords(ctx context.Context, topic string, partitions int) (
 		}
 		newest = append(newest, last...)
 		slices.SortStableFunc(newest, func(a, b Record) int { return cmp.Compare(a.Timestamp, b.Timestamp) })
-		newest = newest[max(len(newest)-summaryRecords, 0):]
+		newest = newest[max(len(newest)-n, 0):]
 	}
 	if len(newest) == 0 {
 		note = cmp.Or(note, ": empty")
 	}
+	// A registry that does not respond must not use up the caller's time.
+	ctx, cancel := context.WithTimeout(ctx, 200*time.Millisecond)
+	defer cancel()
+	if codec, err := v.control.openCodec(ctx, CodecOptions{Form: recordjson.Readable}); err == nil {
+		for i := range newest {
+			_ = codec.Decode(ctx, &newest[i]) // the bytes are shown instead
+		}
+	}
 	return newest, note
 }
 
-func readable(data, decoded []byte) string {
+func readable(limit int, data, decoded []byte) string {
 	switch {
 	case decoded != nil:
-		return printable(decoded)
+		return printableUpTo(limit, decoded)
 	case data == nil:
 		return "null"
 	}
-	return printable(data)
+	return printableUpTo(limit, data)
 }
 
 // printable shortens a client's text, and quotes it if it could break the layout or control a terminal.

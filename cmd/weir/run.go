@@ -38,10 +38,12 @@ topics and groups are printed. Processes that it leaves are ended.`,
 	broker.add(c)
 	var explore exploreFlags
 	explore.add(c)
+	report := c.Flags().String("report", "", "if the command fails, save the flow, the summary and the newest records in this HTML `file`")
+	c.MarkFlagsMutuallyExclusive("explore", "report")
 	c.RunE = func(c *cobra.Command, args []string) error {
 		o := testrun.Options{
 			BrokerArgs: broker.arguments(args[:c.ArgsLenAtDash()]), Command: args[c.ArgsLenAtDash():],
-			Environ: p.wholeEnviron, Stdin: p.in, Stdout: p.out, Stderr: p.err,
+			Report: *report, Environ: p.wholeEnviron, Stdin: p.in, Stdout: p.out, Stderr: p.err,
 		}
 		if err := cmp.Or(explore.check(c), broker.check(args[:c.ArgsLenAtDash()])); err != nil {
 			return err

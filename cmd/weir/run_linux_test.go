@@ -128,6 +128,28 @@ func TestRunFailingSuite(t *testing.T) {
 	}
 }
 
+func TestRunReport(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "new", "report.html")
+	const script = `for i in $(seq 30); do echo "<script>$i"; done | weir produce orders; exit `
+	_, errs := newSuiteRun(t, script+"7", "--report", path).start().end(7)
+	page, err := os.ReadFile(path)
+	if err != nil || !strings.Contains(errs, "the report is in "+path) {
+		t.Fatalf("%v:\n%s", err, errs)
+	}
+	for text, want := range map[string]bool{
+		"30 records": true, "Topics, with their newest records": true, "&lt;script&gt;30<": true, "&lt;script&gt;11<": true,
+		"&lt;script&gt;10<": false, "<script": false, "Incomplete": false, "/control/": false,
+	} {
+		if strings.Contains(string(page), text) != want {
+			t.Errorf("the report contains %q: %t\n%s", text, !want, page)
+		}
+	}
+	newSuiteRun(t, script+"0", "--report", path).start().end(0)
+	if _, err := os.Stat(path); err == nil {
+		t.Error("the report of the earlier run remains after a success")
+	}
+}
+
 func TestRunEnvironment(t *testing.T) {
 	r := newSuiteRun(t, `echo "$WEIR_ADDRESSES"; echo $KAFKA_BOOTSTRAP_SERVERS $SPRING_KAFKA_BOOTSTRAP_SERVERS $SCHEMA_REGISTRY_URL
 		echo $KAFKA_LISTENERS $DB_SERVICE_HOST; cat <&3

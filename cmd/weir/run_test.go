@@ -10,14 +10,16 @@ import (
 
 func TestRunArguments(t *testing.T) {
 	for line, want := range map[string]string{
-		"run":                                  commandAfterDash,
-		"run pytest":                           commandAfterDash,
-		"run pytest -x":                        commandAfterDash,
-		"run --nodes 3 --":                     commandAfterDash,
-		"run npm test -- --watch":              `"npm test" is before --`,
-		"run --default-ports --port 1 -- true": "[default-ports port]",
-		"run --config /dev/stdin -- true":      "the input is the command's",
-		"run /dev/stdin -- true":               "the input is the command's",
+		"run":                                   commandAfterDash,
+		"run pytest":                            commandAfterDash,
+		"run pytest -x":                         commandAfterDash,
+		"run --nodes 3 --":                      commandAfterDash,
+		"run npm test -- --watch":               `"npm test" is before --`,
+		"run --default-ports --port 1 -- true":  "[default-ports port]",
+		"run --config /dev/stdin -- true":       "the input is the command's",
+		"run --report a.properties -- true":     "ends with .html",
+		"run --report a.html --explore -- true": "[explore report]",
+		"run /dev/stdin -- true":                "the input is the command's",
 		"run --default-ports --set listeners=PLAINTEXT://localhost:9093 -- true": "does not serve port 9092",
 		"run --default-ports --set schema.registry.listeners= -- true":           "does not serve port 8081",
 	} {

@@ -31,6 +31,13 @@ func (k *Kafka) showFailure() {
 	if log != "" {
 		report = "log of the Kafka broker:\n" + log + report
 	}
+	if reportDir != "" {
+		if path, err := k.saveReport(); err != nil {
+			report += fmt.Sprintf("cannot save the report of the Kafka broker: %v\n", err)
+		} else {
+			report += "report of the Kafka broker: " + path + "\n"
+		}
+	}
 	if report != "" {
 		k.t.Logf("%s", report)
 	}

@@ -22,7 +22,7 @@ const (
 )
 
 // ownVariables are meant for tests, so the broker always gets them.
-var ownVariables = []string{"WEIR_ADDRESSES", "WEIR_BINARY", "WEIR_KEEP_FAILED", "WEIR_TEST_TIMING"}
+var ownVariables = []string{"WEIR_ADDRESSES", "WEIR_BINARY", "WEIR_KEEP_FAILED", "WEIR_REPORT_DIR", "WEIR_TEST_TIMING"}
 
 // usedPorts are the ports that a new broker avoids, because a client that a test has leaked still connects to them.
 var usedPorts portList

@@ -27,7 +27,7 @@ const UsedPorts = "WEIR_USED_PORTS"
 var others = []string{
 	Servers, CommandConfig, "WEIR_BINARY", Addresses, "WEIR_BIN", "WEIR_SEED", "WEIR_VERSION",
 	"WEIR_CONTAINER", "WEIR_RECOVER", "WEIR_REDPANDA_CONFIG", "WEIR_REDPANDA_SETS", "WEIR_STARTED_AS_KAFKA",
-	"WEIR_KEEP_FAILED", UsedPorts,
+	"WEIR_KEEP_FAILED", "WEIR_REPORT_DIR", UsedPorts,
 }
 
 // serviceLink matches what Kubernetes sets for each service in a pod's namespace.

@@ -1,6 +1,8 @@
 import { spawnSync } from "node:child_process";
+import { basename } from "node:path";
 import { setInterval } from "node:timers";
 import { send } from "./http";
+import { reportDir, saveReports } from "./report";
 
 /** A mistake of a client that the broker has seen, which docs/troubleshooting.md explains. */
 export interface Finding {
@@ -33,9 +35,9 @@ export async function summary(url: string, operation = "summary/get"): Promise<s
   }
 }
 
-/** Returns the summaries of all brokers. */
-export async function summaries(urls: string[] = [...controlUrls]): Promise<string> {
-  return (await Promise.all(urls.map((url) => summary(url)))).join("");
+/** Returns the summaries of all brokers, and saves their reports if those are asked for. */
+export async function summaries(test: string, urls: string[] = [...controlUrls]): Promise<string> {
+  return (await Promise.all([...urls.map((url) => summary(url)), saveReports(test, urls)])).join("");
 }
 
 /** Whether a failed test pauses. */
@@ -56,10 +58,11 @@ export function summariesAtExit(): string {
     return "";
   }
   const script = `require(${JSON.stringify(__filename)})
-    .summaries(JSON.parse(require("node:fs").readFileSync(0, "utf8")))
+    .summaries(...JSON.parse(require("node:fs").readFileSync(0, "utf8")))
     .then((text) => process.stdout.write(text))`;
-  const input = JSON.stringify([...controlUrls]); // not an argument, because the URLs contain secrets
-  const env = { ...process.env, NODE_OPTIONS: "" };
+  // It is no argument, because the URLs contain secrets.
+  const input = JSON.stringify([basename(process.argv[1] ?? "node"), [...controlUrls]]);
+  const env = { ...process.env, NODE_OPTIONS: "", WEIR_REPORT_DIR: reportDir };
   const done = spawnSync(process.execPath, ["--eval", script], { input, env, timeout: 2 * timeout, windowsHide: true });
   return done.status === 0 ? done.stdout.toString() : "";
 }

@@ -4,11 +4,13 @@ import { maxTimeout } from "./control";
 import { active, type Fault, removeAll } from "./fault";
 import { controlUrls, keepsFailed, pause, summaries } from "./findings";
 import { type Process, skipReportAtExit, started } from "./process";
+import { beginReports } from "./report";
 
 /** The timeout of the hook that calls afterTest, which must not end a pause. */
 export const hookTimeout = keepsFailed ? maxTimeout : undefined;
 
 let running = 0;
+let nameOfTest = "";
 let outcomes = new Set<string>();
 let olderFaults = new Set<Fault>();
 let stopped = new Set<Process>();
@@ -16,11 +18,15 @@ let errorsOfTest: (() => unknown[]) | undefined;
 let reported: Promise<void> | undefined;
 
 /** `errors` returns what has failed the test so far. */
-export function beforeTest(errors: () => unknown[]): void {
+export function beforeTest(name: string, errors: () => unknown[]): void {
   errorsOfTest = errors;
   if (running++ === 0) {
+    nameOfTest = name;
+    beginReports();
     olderFaults = new Set(active.keys());
     stopped = new Set([...started].filter((broker) => broker.hasEnded));
+  } else {
+    nameOfTest = "concurrent tests";
   }
 }
 
@@ -34,7 +40,7 @@ export async function reportIfFailed(): Promise<void> {
 
 async function report(errors: unknown[]): Promise<void> {
   skipReportAtExit();
-  const summary = await summaries();
+  const summary = await summaries(nameOfTest);
   const texts = [...[...started].filter((broker) => !stopped.has(broker)).map((broker) => broker.report), summary];
   if (keepsFailed && controlUrls.size > 0) {
     await pause([...errors.flat().map((error) => (error as Error | undefined)?.stack ?? String(error)), ...texts].join("\n"));

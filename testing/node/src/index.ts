@@ -10,6 +10,7 @@ import { checkConfig, checkOptions } from "./options";
 import { Process, rememberPorts } from "./process";
 import { findProgram } from "./program";
 import { dataField, encode, fromControl, fromRest, headerList } from "./records";
+import { keepReport } from "./report";
 import type { Data, Encoded, FullRecord, NewRecord, Query, Record, RecordOptions, WriteOptions, Written } from "./records";
 import { RestProxy } from "./rest";
 
@@ -366,7 +367,7 @@ export class Weir {
       await this.#removeFaults();
     } finally {
       if (this.#process && controlUrls.delete(this.controlUrl ?? "")) {
-        await this.#addToLog();
+        await Promise.all([this.#addToLog(), keepReport(this.controlUrl ?? "")]);
       }
       await this.#process?.stop();
     }

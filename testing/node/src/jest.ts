@@ -2,7 +2,10 @@ import { afterFile, afterTest, beforeTest, hookTimeout } from "./hooks";
 import { recordEquality } from "./records";
 
 declare const beforeEach: (hook: () => unknown, timeout?: number) => void, afterEach: typeof beforeEach, afterAll: typeof beforeEach;
-declare const expect: { addEqualityTesters?: (testers: unknown[]) => void }; // since Jest 29.4
+declare const expect: {
+  addEqualityTesters?: (testers: unknown[]) => void; // since Jest 29.4
+  getState: () => { currentTestName?: string };
+};
 
 interface State {
   currentlyRunningTest?: { errors: unknown[] } | null;
@@ -17,7 +20,7 @@ function errors(): unknown[] {
 
 expect.addEqualityTesters?.([recordEquality]);
 beforeEach(() => {
-  beforeTest(errors);
+  beforeTest(expect.getState().currentTestName ?? "", errors);
 });
 afterEach(() => afterTest(errors().length > 0 ? "fail" : "pass"), hookTimeout);
 afterAll(afterFile);

@@ -8,7 +8,7 @@ function errors(test: object): unknown[] {
 }
 
 beforeEach((test) => {
-  beforeTest(() => errors(test));
+  beforeTest(test.name, () => errors(test));
 });
 afterEach((test) => afterTest(errors(test).length > 0 ? "fail" : "pass"));
 after(afterFile);

@@ -152,7 +152,7 @@ let lastNotice = "";
 
 /** Leaves out the variables that are meant for the application or the developer's own broker. */
 function environment(log: string[]): NodeJS.ProcessEnv {
-  const isDropped = (name: string) => /^(KAFKA_|WEIR_(?!(BINARY|ADDRESSES|KEEP_FAILED|TEST_TIMING)$)|CLUSTER_ID$)/.test(name);
+  const isDropped = (name: string) => /^(KAFKA_|WEIR_(?!(BINARY|ADDRESSES|KEEP_FAILED|REPORT_DIR|TEST_TIMING)$)|CLUSTER_ID$)/.test(name);
   const dropped = Object.keys(process.env).filter(isDropped).sort();
   if (dropped.length > 0) {
     const notice =

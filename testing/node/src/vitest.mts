@@ -9,7 +9,7 @@ const { afterFile, afterTest, beforeTest, hookTimeout } = createRequire(import.m
 // Releases before 1.2 lack this method.
 (expect as Partial<typeof expect>).addEqualityTesters?.([recordEquality]);
 beforeEach(({ task, onTestFinished }) => {
-  beforeTest(() => (!task.fails && task.result?.state === "fail" && task.result.errors) || []);
+  beforeTest(task.name, () => (!task.fails && task.result?.state === "fail" && task.result.errors) || []);
   onTestFinished(() => {
     const state = task.result?.state; // the failure of a test.fails is expected
     return afterTest(state === "pass" || (state === "fail" && !task.fails) ? state : "skip");

@@ -45,6 +45,16 @@ def test_one_summary(pytester: pytest.Pytester, test: str) -> None:
     assert [text.count(part) for part in ("Clients: none", "value tea", "level=INFO")] == [1, 1, 1]
 
 
+def test_reports(pytester: pytest.Pytester, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("WEIR_REPORT_DIR", "new/reports")
+    pytester.makepyfile(test_passing="def test_passes(kafka_broker): pass")
+    text = pytester.runpytest_subprocess().stdout.str()
+    files = sorted((pytester.path / "new/reports").iterdir())
+    tests = [path.name.partition("_py_")[2].partition("-")[0] for path in files]
+    assert tests == ["test_fixture", "test_own", "test_stopped"]
+    assert all(str(path) in text and "<bdi>tea</bdi>" in path.read_text("utf-8") for path in files)
+
+
 @pytest.mark.parametrize(
     "arguments", ["-k test_fixture", "-k test_own", "-k test_fixture -n 1 -o kafka_reuse=true"]
 )

@@ -12,6 +12,7 @@ mod log;
 mod process;
 mod quick;
 mod records;
+mod report;
 mod rest;
 
 use std::collections::BTreeMap;

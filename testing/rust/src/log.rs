@@ -72,11 +72,12 @@ impl Log {
     fn report(&self) -> String {
         self.shown.store(true, Ordering::Relaxed);
         let summary = self.control_url.get().and_then(|url| crate::findings::summary(url));
+        let saved = self.control_url.get().and_then(|url| crate::report::save(url));
         let text = self.text();
         let lines: Vec<_> = text.lines().filter(|line| !is_routine(line)).collect();
         let log = (!lines.is_empty())
             .then(|| format!("log of the Kafka broker:\n{}\n", lines.join("\n")));
-        log.into_iter().chain(summary).collect()
+        log.into_iter().chain(summary).chain(saved).collect()
     }
 }
 

@@ -118,7 +118,11 @@ fn drop_settings(command: &mut Command, log: &Log) {
         if (name.starts_with("KAFKA_") || name.starts_with("WEIR_") || name == "CLUSTER_ID")
             && !matches!(
                 name.as_str(),
-                "WEIR_BINARY" | "WEIR_ADDRESSES" | "WEIR_KEEP_FAILED" | "WEIR_TEST_TIMING"
+                "WEIR_BINARY"
+                    | "WEIR_ADDRESSES"
+                    | "WEIR_KEEP_FAILED"
+                    | "WEIR_REPORT_DIR"
+                    | "WEIR_TEST_TIMING"
             )
         {
             command.env_remove(variable);

@@ -42,3 +42,17 @@ fn a_failed_test_keeps_its_broker() {
     assert!(!output.contains("variables WEIR_KEEP_FAILED"), "{output}");
     console.unwrap();
 }
+
+#[test]
+fn a_failed_test_saves_a_report() {
+    let directory = std::env::temp_dir().join(format!("weir-reports-{}", std::process::id()));
+    let output = command().env("WEIR_REPORT_DIR", &directory).output().unwrap().stdout;
+    let output = String::from_utf8(output).unwrap();
+    let files: Vec<_> = std::fs::read_dir(&directory).unwrap().map(|f| f.unwrap().path()).collect();
+    let page = std::fs::read_to_string(&files[0]).unwrap();
+    std::fs::remove_dir_all(&directory).unwrap();
+    assert_eq!(files.len(), 1);
+    assert!(page.contains("<bdi>tea</bdi>"), "{page}");
+    assert!(output.contains(directory.join("failing-").to_str().unwrap()), "{output}");
+    assert!(!output.contains("WEIR_REPORT_DIR"), "{output}");
+}

@@ -21,6 +21,7 @@ type Options struct {
 	BrokerArgs []string // for weir broker --ephemeral
 	Command    []string // the program and its arguments
 	Environ    []string // before the broker's addresses are added
+	Report     string   // the file for the broker's report if the command fails, or ""
 
 	// The command's streams. nil stands for the null device.
 	Stdin          io.Reader
@@ -40,7 +41,7 @@ type Result struct {
 	Unused bool
 	// Summary is the broker's summary if the command has failed, and ctx was not canceled.
 	Summary string
-	// Remarks are for the user: why the command did not start, mistaken configs, and what to do about Unused.
+	// Remarks are for the user: why the command did not start, mistaken configs, where the report is, and what to do about Unused.
 	Remarks []string
 }
 
@@ -52,6 +53,11 @@ func Run(ctx context.Context, o Options) (r Result, err error) {
 	defer notify(signals, stopSignals...)()
 	defer notify(interrupts, os.Interrupt)()
 
+	if o.Report != "" {
+		if err := prepareReport(o.Report); err != nil {
+			return r, err
+		}
+	}
 	b, err := startBroker(o)
 	if err != nil {
 		return r, err
@@ -94,6 +100,9 @@ func Run(ctx context.Context, o Options) (r Result, err error) {
 	r.Interrupted = r.Interrupted || len(signals) > 0
 	if hasRun && ctx.Err() == nil {
 		r.describeUse(ctx, b.addresses, before)
+		if o.Report != "" && r.ExitCode != 0 {
+			r.Remarks = append(r.Remarks, b.addresses.Control.saveReport(ctx, o.Report))
+		}
 	}
 	err = cmp.Or(err, b.stop())
 	r.Remarks = slices.Concat(b.log.warnings, r.Remarks)

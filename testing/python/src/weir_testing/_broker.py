@@ -10,7 +10,7 @@ from datetime import datetime
 from types import TracebackType
 from typing import Any
 
-from weir_testing import _findings, _pool
+from weir_testing import _findings, _pool, _report
 from weir_testing._awaitable import in_thread
 from weir_testing._control import Control, needs_control
 from weir_testing._errors import WeirError
@@ -460,6 +460,7 @@ class Weir:
                 # The test may fail later, and the broker is gone by then.
                 for line in _findings.summary(self.control_url).splitlines():
                     self._process.log.add(line)
+                _report.keep(self.control_url)
             for url in self.control_url, self.reset_url, self.rest_url, self.schema_registry_url:
                 if url:
                     _pool.close(url)
@@ -478,6 +479,8 @@ class Weir:
         # pytest.fail raises Failed, which like a skip or an interrupt is no Exception.
         has_failed = isinstance(error, Exception) or type(error).__name__ == "Failed"
         try:
+            if has_failed and self.control_url and _report.stopped is None:
+                sys.stderr.write(_report.save(type(error).__name__, [self.control_url]))
             if has_failed and self.control_url and _findings.keeps_failed():
                 report = f"{error!r}\n{_findings.summary(self.control_url)}"
                 _findings.pause(report, [self.control_url])

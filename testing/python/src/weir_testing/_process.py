@@ -18,7 +18,13 @@ from weir_testing._program import explain
 _STOP_SECONDS = 10
 
 #: The variables that configure the tests, and so are never dropped.
-_OWN_VARIABLES = {"WEIR_ADDRESSES", "WEIR_BINARY", "WEIR_KEEP_FAILED", "WEIR_TEST_TIMING"}
+_OWN_VARIABLES = {
+    "WEIR_ADDRESSES",
+    "WEIR_BINARY",
+    "WEIR_KEEP_FAILED",
+    "WEIR_REPORT_DIR",
+    "WEIR_TEST_TIMING",
+}
 
 #: A new broker avoids these ports, to which a client that a test has leaked still connects. Threads
 #: only extend it by a list and copy it, which is atomic. A lock could stay held in a fork.

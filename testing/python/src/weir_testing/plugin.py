@@ -24,7 +24,7 @@ from typing import Any
 
 import pytest
 
-from weir_testing import _fault, _findings, _group, _process
+from weir_testing import _fault, _findings, _group, _process, _report
 from weir_testing._broker import ADDRESSES, Weir
 from weir_testing._errors import WeirError
 
@@ -238,6 +238,7 @@ class _SharedBroker:
 def pytest_runtest_setup(item: pytest.Item) -> None:
     """Remember where the logs and the faults of this test begin."""
     vars(item)["_weir_test"] = _Test()
+    _report.stopped = []
 
 
 @pytest.hookimpl(trylast=True)
@@ -305,6 +306,8 @@ def _explain(item: pytest.Item, report: pytest.TestReport) -> None:
         if text := _process.brief(process.log.since(lengths.get(process.log, 0))):
             report.sections.append((_SECTION, text))
     report.sections += [(heading, text) for heading, _, text in summaries if text]
+    if saved := _report.save(item.nodeid, urls):
+        report.sections.append(("WEIR_REPORT_DIR", saved))
     if urls and _findings.keeps_failed():
         sections = [f"{title}:\n{text}" for title, text in report.sections]
         with suppress(KeyboardInterrupt):  # pytest warns if a hook wrapper raises it

@@ -71,7 +71,7 @@ final class BrokerProcess {
   private void dropSettings(Map<String, String> environment) {
     Set<String> names = new TreeSet<>(environment.keySet());
     names.removeIf(name -> !name.matches("(KAFKA|WEIR)_.*|CLUSTER_ID"));
-    names.removeAll(Set.of("WEIR_BINARY", "WEIR_ADDRESSES", "WEIR_KEEP_FAILED", "WEIR_TEST_TIMING"));
+    names.removeAll(Set.of("WEIR_BINARY", "WEIR_ADDRESSES", "WEIR_KEEP_FAILED", "WEIR_REPORT_DIR", "WEIR_TEST_TIMING"));
     if (!names.isEmpty()) {
       names.forEach(environment::remove);
       String notice =

@@ -1,6 +1,8 @@
 package weir.testing;
 
+import java.util.ArrayList;
 import java.util.Collection;
+import java.util.List;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 
@@ -9,8 +11,24 @@ final class Findings {
   /** The control_url of each broker in use, except those that {@link WeirExtension} reports on. */
   private static final Set<String> URLS = ConcurrentHashMap.newKeySet();
 
-  /** The last summaries of the brokers that this thread's test has closed. Null outside a test. */
-  private static final ThreadLocal<StringBuilder> CLOSED = new ThreadLocal<>();
+  /** The last states of the brokers that this thread's test has closed. Null outside a test. */
+  private static final ThreadLocal<List<State>> CLOSED = new ThreadLocal<>();
+
+  /** What a failed test shows of a broker. */
+  static final class State {
+    private final String summary;
+    private final HtmlReport report;
+
+    State(String url) {
+      summary = summary(url);
+      report = new HtmlReport(url);
+    }
+
+    /** Saves the report, and returns the text to print. */
+    String show(String test) {
+      return summary + report.save(test);
+    }
+  }
 
   private Findings() {}
 
@@ -27,20 +45,20 @@ final class Findings {
   /** Keeps the summary of a broker that is about to stop: whether its test fails is not known yet. */
   static void closing(String url) {
     if (forget(url) && CLOSED.get() != null) {
-      CLOSED.get().append(summary(url));
+      CLOSED.get().add(new State(url));
     }
   }
 
   static void testStarted() {
-    CLOSED.set(new StringBuilder());
+    CLOSED.set(new ArrayList<>());
   }
 
-  static void testFinished(boolean hasFailed, Throwable cause) {
-    StringBuilder text = CLOSED.get() == null ? new StringBuilder() : CLOSED.get();
+  static void testFinished(String test, boolean hasFailed, Throwable cause) {
+    List<State> states = CLOSED.get() == null ? new ArrayList<>() : CLOSED.get();
     CLOSED.remove();
     if (hasFailed) {
-      URLS.forEach(url -> text.append(summary(url)));
-      System.err.print(text);
+      URLS.forEach(url -> states.add(new State(url)));
+      states.forEach(state -> System.err.print(state.show(test)));
       pauseIfAsked(URLS, cause);
     }
   }
@@ -69,7 +87,7 @@ final class Findings {
    * Returns the summary with a heading, or "". It never fails, and
    * waits only briefly: the broker may be stopped or frozen.
    */
-  static String summary(String url) {
+  private static String summary(String url) {
     if (url == null) {
       return "";
     }

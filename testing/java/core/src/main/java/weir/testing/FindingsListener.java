@@ -22,6 +22,6 @@ public final class FindingsListener implements TestExecutionListener {
   @Override
   public void executionFinished(TestIdentifier test, TestExecutionResult result) {
     boolean hasFailed = result.getStatus() == TestExecutionResult.Status.FAILED;
-    Findings.testFinished(hasFailed, result.getThrowable().orElse(null));
+    Findings.testFinished(test.getDisplayName(), hasFailed, result.getThrowable().orElse(null));
   }
 }

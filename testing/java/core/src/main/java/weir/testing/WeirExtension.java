@@ -89,7 +89,8 @@ final class WeirExtension
       }
       isPrinted = true;
       String url = kafka.controlUrl();
-      String summary = Findings.summary(url);
+      String test = context.getTestClass().map(Class::getSimpleName).orElse("") + "." + context.getDisplayName();
+      String summary = new Findings.State(url).show(test);
       System.err.print("log of the Kafka broker:\n" + Findings.brief(kafka.log() + "\n") + summary);
       Findings.pauseIfAsked(url == null ? List.of() : List.of(url), cause);
     }

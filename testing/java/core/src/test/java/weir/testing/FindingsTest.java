@@ -14,14 +14,17 @@ import java.io.InputStreamReader;
 import java.io.PrintStream;
 import java.net.Socket;
 import java.net.URI;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import java.util.stream.Collectors;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
 import org.apache.kafka.common.serialization.StringDeserializer;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
 import org.junit.platform.launcher.core.LauncherDiscoveryRequestBuilder;
 import org.junit.platform.launcher.core.LauncherFactory;
 import org.junit.platform.launcher.listeners.SummaryGeneratingListener;
@@ -115,6 +118,24 @@ class FindingsTest {
   /** Runs the tests of a class, in the JVM that {@link #keepFailed} starts. */
   public static void main(String[] names) {
     LauncherFactory.create().execute(LauncherDiscoveryRequestBuilder.request().selectors(selectClass(names[0])).build());
+  }
+
+  @Test
+  void failedTestsSaveReports(@TempDir Path temporary) throws Exception {
+    String java = Path.of(System.getProperty("java.home"), "bin", "java").toString();
+    for (Class<?> tests : List.of(Annotated.class, Plain.class, Shared.class)) {
+      Path directory = temporary.resolve(tests.getSimpleName());
+      var command =
+          new ProcessBuilder(java, "-cp", System.getProperty("java.class.path"), getClass().getName(), tests.getName());
+      command.environment().put("WEIR_REPORT_DIR", directory.toString());
+      String text = new String(command.redirectErrorStream(true).start().getInputStream().readAllBytes(), UTF_8);
+      try (var listed = Files.list(directory)) {
+        List<Path> files = listed.collect(Collectors.toList());
+        assertEquals(1, files.size(), text);
+        assertTrue(text.contains(files.get(0).toString()) && !text.contains("WEIR_REPORT_DIR"), text);
+        assertTrue(Files.readString(files.get(0)).contains("<bdi>tea</bdi>"), text);
+      }
+    }
   }
 
   @Test
