@@ -69,7 +69,7 @@ func (r *Reader) Bounds(ctx context.Context, partitions []int32, since time.Time
 				limit = max(wait, settleTime)
 			}
 			// The first attempt can have used a closed connection, or waited for a former leader.
-			if isRetriable(err) && (time.Since(began) < limit || isUnreachable && attempt == 0) {
+			if IsRetriable(err) && (time.Since(began) < limit || isUnreachable && attempt == 0) {
 				again = append(again, p)
 			}
 		}

@@ -41,9 +41,9 @@ type Record struct {
 type Span struct {
 	Partition            int32
 	Begin, From, To, End int64
+	MaxBytes             int32 // replaces the constant MaxBytes, unless it is 0
 
-	maxBytes int32 // replaces MaxBytes, unless it is 0
-	counted  int64 // an earlier chunk has counted the aborted records before this offset
+	counted int64 // an earlier chunk has counted the aborted records before this offset
 }
 
 // Chunk is the result of one fetch from a partition.

@@ -53,7 +53,7 @@ func (r *Reader) fetchBatches(ctx context.Context, s Span) Chunk {
 			c.Err = kerr.OffsetOutOfRange // the log was truncated
 			return c
 		case c.Err == nil: // throttled
-		case !isRetriable(c.Err) || failures == 2:
+		case !IsRetriable(c.Err) || failures == 2:
 			return c
 		default:
 			failures++

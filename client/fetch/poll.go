@@ -66,7 +66,7 @@ func (s *stream) launch(ctx context.Context) {
 			wanted[i] = request{Span{Partition: p, Begin: at.From, From: at.From, To: at.To, End: at.To, counted: at.read},
 				at.epoch, !at.failing.IsZero()}
 			if s.merge != nil {
-				wanted[i].maxBytes = int32(s.merge.fetchSize(at.lane))
+				wanted[i].MaxBytes = int32(s.merge.fetchSize(at.lane))
 			}
 		}
 		go func() {

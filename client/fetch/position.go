@@ -81,7 +81,7 @@ func (s *stream) advance(f *fetched, at *position, c *Chunk) {
 		switch waited := f.began.Sub(at.failing); {
 		case at.unknownIDs > maxUnknownIDs:
 			miss(fmt.Errorf("the topic was deleted: %w", c.Err))
-		case !isRetriable(c.Err):
+		case !IsRetriable(c.Err):
 			miss(c.Err)
 		case !s.Follow && waited > s.Timeout:
 			miss(fmt.Errorf("no records for %v: %w", s.Timeout, c.Err))

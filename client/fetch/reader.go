@@ -126,8 +126,8 @@ func (r *Reader) request(ctx context.Context, leader int32, req kmsg.Request) (k
 // errSilent is the cause of an UnreachableError if a broker accepts connections and does not respond.
 var errSilent = errors.New("no response")
 
-// isRetriable reports whether a partition may be readable later.
-func isRetriable(err error) bool {
+// IsRetriable reports whether a partition may be readable later.
+func IsRetriable(err error) bool {
 	_, unreachable := errors.AsType[*UnreachableError](err)
 	return unreachable || errors.Is(err, errNoRecords) || kerr.IsRetriable(err) && !errors.Is(err, kerr.CorruptMessage)
 }

@@ -70,7 +70,7 @@ func (r *Reader) fetch(ctx context.Context, leader int32, spans []Span, wait tim
 func (r *Reader) isRemote(ctx context.Context, leader int32, s Span) bool {
 	const earliestLocalTimestamp = -4
 	local := r.listOffsets(ctx, leader, []int32{s.Partition}, earliestLocalTimestamp, 0)[0]
-	if isRetriable(local.Err) || local.Err == nil && s.From < local.Offset {
+	if IsRetriable(local.Err) || local.Err == nil && s.From < local.Offset {
 		return true
 	}
 	older, ok := r.client.OlderRecords(ctx, []string{r.name})[r.name]
@@ -142,7 +142,7 @@ func (r *Reader) FetchRequest(spans []Span, committed bool, wait time.Duration) 
 		p := kmsg.NewFetchRequestTopicPartition()
 		p.Partition = s.Partition
 		p.FetchOffset = s.From
-		p.PartitionMaxBytes = cmp.Or(s.maxBytes, MaxBytes)
+		p.PartitionMaxBytes = cmp.Or(s.MaxBytes, MaxBytes)
 		if r.OneBatch {
 			p.PartitionMaxBytes = 1
 		}
