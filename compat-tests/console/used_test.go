@@ -147,7 +147,7 @@ func isPressed(page, button string) bool {
 func unusedPatterns(t *testing.T) []string {
 	t.Helper()
 	var all []string
-	for _, m := range regexp.MustCompile(`s\.(page|form|serve|admit|events|route)\("([^"]+)",`).FindAllStringSubmatch(read(t, sources+"/console.go"), -1) {
+	for _, m := range regexp.MustCompile(`s\.(page|form|serve|admit|events|route)\("([^"]+)",`).FindAllStringSubmatch(read(t, sources+"/routes.go"), -1) {
 		if m[1] == "form" {
 			all = append(all, "GET "+m[2], "POST "+m[2])
 		} else {
