@@ -35,7 +35,7 @@ func TestLargeRecord(t *testing.T) {
 			b.sees("A record of 100 MB. Open it to see how it begins.")
 			b.sees("small")
 			b.visit("/topics/large?text=small")
-			b.sees("Found 1 record")
+			b.sees("Found at least 1 record")
 			b.sees("A search skips records larger than 16 MB.")
 			b.everyLook("large search")
 			b.visit("/topics/large/0/1")

@@ -107,4 +107,24 @@ func TestLongSearch(t *testing.T) {
 	b.within(5*time.Minute, "the search has found the oldest record", func() bool {
 		return b.shows("Found 1 record among 300\u202f001 records.")
 	})
+
+	// A count shows its progress until it is stopped.
+	b.visit("/topics/long?where=total%3D0")
+	b.sees("Found at least 50 records.")
+	b.fill("Count the rest")
+	b.equals(`document.querySelector("#counter progress").value > 0`, "true")
+	b.fill("Stop counting")
+	b.sees("are left. The count was stopped.")
+	b.sees("Found at least")
+
+	// A search that continues by itself, and is stopped, keeps the match that it has shown.
+	if err := c.ProduceSync(t.Context(), kgo.StringRecord(`{"total":1}`)).FirstErr(); err != nil {
+		t.Fatal(err)
+	}
+	b.visit("/topics/long?where=total%3D1")
+	b.sees("Found at least 1 record among")
+	b.click(`a[rel="next"]`)
+	b.click("[data-further]")
+	b.sees("Continue searching")
+	b.equals(listedOffsets, "300001")
 }

@@ -80,7 +80,7 @@ var requests = []request{
 		return x.get(x.pages, paths[r.IntN(len(paths))], r)
 	}},
 	{"console: saved file", func(x *target, r *rand.Rand) string {
-		return x.get(x.pages, fmt.Sprintf("/topics/load%d/file?order=oldest", r.IntN(4)), r)
+		return x.get(x.pages, fmt.Sprintf("/topics/load%d/file?unreadable=skip", r.IntN(4)), r)
 	}},
 	{"console: form", func(x *target, r *rand.Rand) string {
 		form := url.Values{"value": {strings.Repeat("f", 1+r.IntN(31*mib))}, "partition": {"0"}}

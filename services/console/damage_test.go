@@ -2,6 +2,7 @@ package console
 
 import (
 	"io"
+	"net"
 	"net/http"
 	"strings"
 	"testing"
@@ -22,16 +23,32 @@ func TestSaveDamagedPartition(t *testing.T) {
 	}
 	s.produce(&kgo.Record{Topic: "orders", Partition: 1, Value: []byte("other")})
 	testdamage.Value(t, dir, "damaged")
-	s.contains(s.get("/topics/orders/file?order=newest", http.StatusBadGateway), "partition 0, offset 1")
+	for _, order := range []string{"newest", "oldest"} {
+		s.contains(s.get("/topics/orders/file?order="+order, http.StatusBadGateway), "Partition 0, offset 1", "skip")
+		file := s.source("/topics/orders/file?unreadable=skip&order="+order, 200)
+		if s.contains(file, "before", "after", "other"); strings.Count(file, "\n") != 3 {
+			t.Errorf("got %s, want the three intact records", file)
+		}
+	}
+	s.contains(s.countRest("/topics/orders/count?text=e").Text, "Found at least 3 records", "Partition 0, offset 1")
 
+	s.pages.searchTime = 0 // the response begins before the damage is found
 	browser := http.Client{Timeout: patience}
 	resp, err := browser.Get(s.url + "/topics/orders/file?order=oldest")
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer resp.Body.Close()
-	if file, err := io.ReadAll(resp.Body); err == nil || !strings.Contains(string(file), "before") {
-		t.Errorf("got %s and the error %v, want the first record and an error", file, err)
+	file, err := io.ReadAll(resp.Body)
+	if s.contains(string(file), "before", "\nThis file is incomplete.", "offset 1"); err == nil {
+		t.Error("the download has succeeded")
+	}
+
+	old := must(net.Dial("tcp", strings.TrimPrefix(s.url, "http://")))
+	defer old.Close()
+	must(io.WriteString(old, "GET /topics/orders/file HTTP/1.0\r\n\r\n"))
+	if _, err := io.ReadAll(old); err == nil {
+		t.Error("over HTTP/1.0, the download has succeeded")
 	}
 }
 

@@ -37,17 +37,23 @@ func (c *recordReader) fetch(
 	if permits.LacksOnTopic(ctx, kmsg.ACLOperationRead, t.Topic) {
 		return nil, wanted.from, kerr.TopicAuthorizationFailed
 	}
+	return c.fetchWith(ctx, fetch.NewReader(c.Client, t, fetch.ReadMarked),
+		fetch.Span{Partition: partition, Begin: wanted.begin, From: wanted.from, To: wanted.to, End: wanted.end}, most)
+}
+
+// fetchWith is fetch with a reader that remembers new leaders. No other goroutine may use the reader.
+func (c *recordReader) fetchWith(
+	ctx context.Context, reader *fetch.Reader, wanted fetch.Span, most int,
+) (records []fetch.Record, next int64, err error) {
 	select {
 	case c.reads <- struct{}{}:
 		defer func() { <-c.reads }()
 	case <-ctx.Done():
-		return nil, wanted.from, ctx.Err()
+		return nil, wanted.From, ctx.Err()
 	}
-	reader := fetch.NewReader(c.Client, t, fetch.ReadMarked)
 	limited := newUnpacker(ctx, most)
 	reader.Decompress, most = limited.decompress, limited.most
-	chunk := reader.Fetch(ctx,
-		fetch.Span{Partition: partition, Begin: wanted.begin, From: wanted.from, To: wanted.to, End: wanted.end})
+	chunk := reader.Fetch(ctx, wanted)
 	if errors.Is(chunk.Err, fetch.ErrResponseTooLarge) {
 		chunk.Err = &tooLarge{error: chunk.Err, most: responseLimit()}
 	} else if errors.Is(chunk.Err, record.ErrTooLarge) {

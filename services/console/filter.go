@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"errors"
 	"math"
 	"slices"
 	"strings"
@@ -15,32 +14,37 @@ import (
 
 	"weir/client/where"
 	"weir/schema/records"
-	"weir/schema/remote"
 )
 
 // undecoded has the first reasons why a search could not decode records. It is safe for concurrent use.
 type undecoded struct {
 	reason atomic.Value // a sentence, or "" if the filter has the reason
 	guess  atomic.Value // a warning of records.Codec.OnGuess
-	outage atomic.Pointer[remote.Unreachable]
 }
 
-// note keeps err, which can be nil, unless the record matches anyway. It returns matches.
-func (u *undecoded) note(matches bool, err error) bool {
-	if err == nil || matches {
+// why returns why a record could not be decoded, or "" if all could.
+func (u *undecoded) why() string {
+	why, _ := u.reason.Load().(string)
+	return why
+}
+
+// filter returns what the records of the query have in common, nil for nothing. It notes errors in q.undecoded.
+func (q *query) filter(ctx context.Context, d *decoder) func(*kgo.Record) bool {
+	test := q.test(ctx, d)
+	if test == nil {
+		return nil
+	}
+	return func(r *kgo.Record) bool {
+		matches, err := test(r)
+		if err != nil && q.undecoded.why() == "" {
+			q.undecoded.reason.Store(sentence(err.Error()))
+		}
 		return matches
 	}
-	if why, _ := u.reason.Load().(string); why == "" {
-		u.reason.Store(sentence(err.Error()))
-	}
-	if outage, ok := errors.AsType[*remote.Unreachable](err); ok {
-		u.outage.CompareAndSwap(nil, outage)
-	}
-	return false
 }
 
-// filter returns what the records of the query have in common, nil for nothing.
-func (q *query) filter(ctx context.Context, d *decoder) func(*kgo.Record) bool {
+// test is filter with the error of each record that cannot be decoded. The result then rests on its stored bytes.
+func (q *query) test(ctx context.Context, d *decoder) func(*kgo.Record) (bool, error) {
 	q.undecoded = new(undecoded)
 	if q.Key == "" && q.Text == "" && q.Until == "" && q.conditions == nil {
 		return nil
@@ -52,21 +56,28 @@ func (q *query) filter(ctx context.Context, d *decoder) func(*kgo.Record) bool {
 		}
 	}
 	text := strings.ToLower(q.Text)
-	setZone(q.conditions, q.Zone)
-	return func(r *kgo.Record) bool {
+	if now, err := parseTime("0s", q.Zone, q.now); err == nil {
+		q.conditions.SetNow(now)
+	}
+	return func(r *kgo.Record) (bool, error) {
 		if q.Until != "" && !r.Timestamp.Before(q.until) { // timestamps can be out of order, so no offset ends it
-			return false
+			return false, nil
 		}
-		if q.Key != "" && !q.undecoded.note(d.hasKey(ctx, r, q.Key)) ||
-			text != "" && !q.undecoded.note(d.mentions(ctx, r, text)) {
-			return false
+		if q.Key != "" {
+			if matches, err := d.hasKey(ctx, r, q.Key); !matches {
+				return false, err
+			}
+		}
+		if text != "" {
+			if matches, err := d.mentions(ctx, r, text); !matches {
+				return false, err
+			}
 		}
 		if q.conditions == nil {
-			return true
+			return true, nil
 		}
 		fields, err := q.conditions.Decode(ctx, d.codec, r)
-		q.undecoded.note(false, err)
-		return q.conditions.Match(fields)
+		return q.conditions.Match(fields), err
 	}
 }
 
@@ -84,12 +95,12 @@ func (q *query) hints() []string {
 		hints = append([]string{omitted}, hints...)
 		q.undecoded.reason.CompareAndSwap(nil, "") // so that the next part of the search mentions it
 	}
-	if q.Looked > 0 { // the earlier records may have had the fields
+	if q.Looked > 0 || q.Found > 0 { // the earlier records may have had the fields
 		for i := range hints {
 			hints[i] = "In the latest part of the search: " + hints[i]
 		}
 	}
-	if why, _ := q.undecoded.reason.Load().(string); why != "" {
+	if why := q.undecoded.why(); why != "" {
 		hints = append(hints, "The fields of some records were not searched, because they cannot be decoded. "+why)
 	} else if q.Skipped {
 		hints = append(hints, "Earlier in the search, the fields of some records were not searched, because they could not be decoded or compared.")

@@ -94,7 +94,7 @@ func TestLargeRecords(t *testing.T) {
 		"3 records in a batch of 16 MB, which the console does not load."
 	s.contains(measured("/topics/large?order=oldest"), "before", single, packed, three, "after")
 	s.contains(measured("/topics/large"), "after", three, packed, single, "before")
-	s.contains(measured("/topics/large?text=after"), "Found 1 record",
+	s.contains(measured("/topics/large?text=after"), "Found at least 1 record",
 		"A search skips records larger than 16 MB.", "after")
 	mostForFile := uint64(0)
 	for i, want := range [][]byte{value, value[:50_000_000]} {

@@ -81,11 +81,22 @@ func TestTransactionalRecords(t *testing.T) {
 				if strings.Count(page, ">aborted<") != 1 || strings.Count(page, ">uncommitted<") != 1 {
 					t.Errorf("%s first: want one record with each mark:\n%s", order, page)
 				}
+				if padding > 0 {
+					s.contains(s.get("/topics/t/file?order="+order, http.StatusConflict), "may hide committed records")
+					continue
+				}
 				file := s.source("/topics/t/file?order="+order, 200)
 				s.lacks(file, "gone", "open")
-				if s.contains(file, "later"); padding == 0 {
-					s.contains(file, "kept")
-				}
+				s.contains(file, "kept", "later")
+			}
+			if err := c.EndTransaction(t.Context(), kgo.TryAbort); err != nil {
+				t.Fatal(err)
+			}
+			s.awaitCommitted("t", 7)
+			s.contains(s.source("/topics/t/file?order=offset&at=4", 200), "later") // an aborted batch is not needed
+			if padding > 0 {
+				s.contains(s.get("/topics/t/file", http.StatusBadGateway), "offset 2: the batch is larger than 16 MB")
+				s.contains(s.source("/topics/t/file?unreadable=skip", 200), "later")
 			}
 		})
 	}

@@ -27,9 +27,12 @@ type query struct {
 	Zone      string // minutes from the browser's time to UTC, and perhaps a comma and the zone's name
 	Looked    int64  // records that the pages before this one have searched in vain
 	Skipped   bool   // those pages could not decode some of them
+	Found     int64  // matches on the pages before this one
+	Partial   bool   // those pages have passed records without knowing whether they match
 	Stopped   bool   // the user has stopped the search
 
-	partition  int32 // -1 for all
+	now        time.Time // of the first page, so that 10m means the same on later ones
+	partition  int32     // -1 for all
 	offset     int64
 	since      time.Time
 	until      time.Time
@@ -43,9 +46,15 @@ func parseQuery(v url.Values, now time.Time) (q query, err error) {
 		Key:  v.Get("key"),
 		Text: v.Get("text"), Where: strings.TrimSpace(v.Get("where")), Next: v.Get("next"), Zone: v.Get("zone"),
 		Columns: strings.TrimSpace(v.Get("columns")), Until: strings.TrimSpace(v.Get("until")),
-		UntilZone: v.Get("until-zone"), Stopped: v.Get("stopped") != "", Skipped: v.Has("skipped")}
-	if n, err := strconv.ParseInt(v.Get("looked"), 10, 64); err == nil {
-		q.Looked = min(max(n, 0), 1<<60)
+		UntilZone: v.Get("until-zone"), Stopped: v.Get("stopped") != "", Skipped: v.Has("skipped"),
+		Partial: v.Has("partial"), now: now}
+	number := func(name string) int64 {
+		n, _ := strconv.ParseInt(v.Get(name), 10, 64) // only the console's links have these
+		return min(max(n, 0), 1<<60)
+	}
+	q.Looked, q.Found = number("looked"), number("found")
+	if ms := number("now"); ms > 0 {
+		q.now = time.UnixMilli(ms)
 	}
 	if q.partition, err = parsePartition(q.Partition); err != nil {
 		return q, err
@@ -66,21 +75,21 @@ func parseQuery(v url.Values, now time.Time) (q query, err error) {
 			return q, invalid("Enter an offset, such as 1200, in the field beside “from offset”.")
 		}
 	case "time":
-		if q.since, err = parseTime(q.At, q.Zone, now); err != nil {
-			return q, err
+		if q.since, err = parseTime(q.At, q.Zone, q.now); err != nil {
+			return q, invalid("Enter a time in the field beside “from time”: %s.", timeExamples)
 		}
 	default:
 		return q, invalid("%s is not a valid sort order.", safe(q.Order))
 	}
-	err = q.parseUntil(now)
+	err = q.parseUntil()
 	return q, err
 }
 
-func (q *query) parseUntil(now time.Time) (err error) {
+func (q *query) parseUntil() (err error) {
 	if q.Until == "" {
 		return nil
 	}
-	q.until, err = parseTime(q.Until, cmp.Or(q.UntilZone, q.Zone), now)
+	q.until, err = parseTime(q.Until, cmp.Or(q.UntilZone, q.Zone), q.now)
 	switch {
 	case err != nil:
 		return invalid("Enter a time in “Until”: %s.", timeExamples)
@@ -129,7 +138,29 @@ func parseTime(text, zone string, now time.Time) (time.Time, error) {
 	if t, ok := timestamp.ParseTyped(text, now.In(location)); ok {
 		return t, nil
 	}
-	return time.Time{}, invalid("Enter a time in the field beside “from time”: %s.", timeExamples)
+	return time.Time{}, invalid("Enter a time: %s.", timeExamples)
+}
+
+// ZonedAt returns At so that it means the same in every time zone.
+func (q *query) ZonedAt() string { return withUTCOffset(q.At, q.Zone, q.now) }
+
+// ZonedUntil returns Until likewise.
+func (q *query) ZonedUntil() string {
+	return withUTCOffset(q.Until, cmp.Or(q.UntilZone, q.Zone), q.now)
+}
+
+// withUTCOffset adds the date and the UTC offset to a typed time that depends on its zone. Other text stays as it is.
+func withUTCOffset(text, zone string, now time.Time) string {
+	t, err := parseTime(text, zone, now)
+	inUTC, _ := parseTime(text, "0", now)
+	elsewhere, _ := parseTime(text, "1", now)
+	if err != nil || inUTC.Equal(elsewhere) {
+		return text
+	}
+	if t.Second() == 0 && t.Nanosecond() == 0 {
+		return t.Format("2006-01-02 15:04-07:00")
+	}
+	return t.Format("2006-01-02 15:04:05.999999999-07:00")
 }
 
 // address returns the address of the page for a query with some values changed.
@@ -142,8 +173,16 @@ func (q *query) address(topic string, change ...string) string {
 			v.Set(name, value)
 		}
 	}
+	if mayHaveTime := q.Order == "time" || q.Until != "" || q.Where != ""; mayHaveTime {
+		v.Set("now", strconv.FormatInt(q.now.UnixMilli(), 10))
+	}
 	for i := 0; i < len(change); i += 2 {
 		v.Set(change[i], change[i+1])
 	}
 	return "/topics/" + topic + "?" + v.Encode()
+}
+
+// addressOf is address for a route below the topic's page, such as "file".
+func (q *query) addressOf(topic, route string, change ...string) string {
+	return strings.Replace(q.address(topic, change...), "?", "/"+route+"?", 1)
 }

@@ -9,6 +9,7 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -63,6 +64,31 @@ func TestUntil(t *testing.T) {
 	}
 }
 
+// A form that shows a time without its zone would mean another time to a reader elsewhere.
+func TestTimesOfASearchHaveTheirZone(t *testing.T) {
+	now := time.Date(2026, 1, 31, 12, 0, 0, 0, time.UTC)
+	for typed, want := range map[string]string{
+		"2023-07-01 16:00": "2023-07-01 16:00+02:00", "14:30:05.25": "2026-01-31 14:30:05.25+01:00",
+		"2026-01-02": "2026-01-02 00:00+01:00", "10m": "10m", "14:30Z": "14:30Z", "1200": "1200", "": "", "noon": "noon",
+	} {
+		const zone = "-60,Europe/Berlin"
+		got := withUTCOffset(typed, zone, now)
+		meant, _ := parseTime(typed, zone, now)
+		if elsewhere, _ := parseTime(got, "300,America/New_York", now); got != want || !elsewhere.Equal(meant) {
+			t.Errorf("%q is shown as %q, which means %v; want %q", typed, got, elsewhere, want)
+		}
+	}
+}
+
+// A later page, a count and a file begin where the first page has, although time passes.
+func TestRelativeTimesStayFixed(t *testing.T) {
+	first := must(parseQuery(url.Values{"order": {"time"}, "at": {"10m"}}, timeAt(0)))
+	later := must(parseQuery(must(url.Parse(first.addressOf("a", "file"))).Query(), timeAt(60)))
+	if !later.since.Equal(first.since) {
+		t.Errorf("the file begins at %v, and the page at %v", later.since, first.since)
+	}
+}
+
 func TestParseOffset(t *testing.T) {
 	for text, want := range map[string]bool{"3000": true, "3 000": true, count(3000): true, "30 00": false, "3000 100": false, "-1": false, "": false} {
 		if got, ok := parseOffset(text); ok != want || ok && got != 3000 {
@@ -112,6 +138,7 @@ func TestSearchDuringRegistryOutage(t *testing.T) {
 	for _, query := range []string{"?key=7", "?text=7", "?where=id=7"} {
 		s.contains(s.get("/topics/a"+query, 200), "were not searched", "status 503")
 		s.contains(s.get("/topics/a/file"+query, 502), "status 503")
+		s.contains(s.get("/topics/a/file"+query+"&unreadable=skip", 502), "status 503")
 	}
 	s.contains(s.source("/topics/a/file?order=offset&at=5000", 200), `"offset":5000`)
 

@@ -65,6 +65,7 @@ type recordsPage struct {
 	Total    int64    // offsets of the topic
 	Filtered bool
 	More     string // the address of the next page, "" for none
+	Count    string // the address that counts the other matches, or ""
 	Stopped  bool   // the search has ended before the page was full
 	Stop     string // the address that ends the search, "" if it does not go on by itself
 	Looked   int64
@@ -75,6 +76,7 @@ type recordsPage struct {
 	Write    string // the command to write a record
 	Read     string // the command that shows new records
 	Follow   string // the address that sends new records, or ""
+	Position string // where Follow begins: see livePosition
 	Findings findingsView
 }
 
@@ -107,17 +109,36 @@ func (p *recordsPage) Guess() (warning string) {
 	return warning
 }
 
-// File returns the address of a file with these records and those of the next pages.
-func (p *recordsPage) File() string {
-	return strings.Replace(p.Query.address(p.Topic, "next", p.Query.Next), "?", "/file?", 1)
+// File returns the address of a file with the records of all pages of the search.
+func (p *recordsPage) File() string { return p.Query.addressOf(p.Topic, "file") }
+
+// FirstPage returns the address at which the search has begun.
+func (p *recordsPage) FirstPage() string { return p.Query.address(p.Topic) }
+
+// LiveRows returns the number of rows that a live page keeps.
+func (p *recordsPage) LiveRows() int { return followingRows }
+
+// Matches returns the number of matches on this page and the earlier ones.
+func (p *recordsPage) Matches() int64 { return p.Query.Found + int64(p.Found()) }
+
+// isPartial reports whether the search has passed records without knowing whether they match.
+func (p *recordsPage) isPartial() bool {
+	return p.Query.Partial || p.Found() < len(p.Rows) || p.Query.undecoded.why() != ""
 }
 
-// MostSaved returns the number of records that the file can have.
-func (p *recordsPage) MostSaved() int { return savedRecords }
+// IsLowerBound reports whether the topic can have more than Matches.
+func (p *recordsPage) IsLowerBound() bool { return p.More != "" || p.Omitted != nil || p.isPartial() }
+
+// IsLookedExact reports whether Looked is the number of records among which the matches were found. A full
+// page has looked further than its last row, and the next page reads those records again.
+func (p *recordsPage) IsLookedExact() bool {
+	wasNeverFull := p.Query.Found < pageLength && !p.Query.Partial
+	return wasNeverFull && (p.More == "" || p.Stopped)
+}
 
 // HasUnsaved reports whether the page shows records that the file leaves out.
 func (p *recordsPage) HasUnsaved() bool {
-	return slices.ContainsFunc(p.Rows, func(r row) bool { return r.TooLarge || r.State != fetch.Committed })
+	return slices.ContainsFunc(p.Rows, func(r row) bool { return r.State != fetch.Committed })
 }
 
 // Found returns the number of records of the page that match the query. The others are too large to
@@ -144,8 +165,8 @@ func (s *Console) records(k *cluster, r *http.Request) (*page, error) {
 		return &page{Template: "records", Title: t.Topic, Section: "topics", Status: http.StatusBadRequest, Data: p},
 			nil
 	}
-	if _, ok := t.Partitions[query.partition]; !ok && query.partition >= 0 {
-		return nil, notFound("Topic %s has no partition %d.", t.Topic, query.partition)
+	if err := query.checkPartition(t); err != nil {
+		return nil, err
 	}
 	work := &scan{recordReader: k.records, topic: t, newest: query.Order == "newest",
 		limit: pageLength, columns: query.columns, time: s.searchTime, match: query.filter(ctx, &k.records.decoder)}
@@ -162,7 +183,8 @@ func (s *Console) records(k *cluster, r *http.Request) (*page, error) {
 	if query.Order == "live" {
 		p.Filtered = false // nothing has been searched yet
 		p.Read = s.shell("consume " + t.Topic)
-		p.Follow = strings.Replace(query.address(t.Topic), "?", "/follow?", 1)
+		p.Follow = query.addressOf(t.Topic, "follow")
+		p.Position = k.records.liveEnd(ctx, t, query.partition).String()
 		return &page{Template: "records", Title: t.Topic, Section: "topics", Data: p, Offline: k.explainTopics(ctx, t)}, nil
 	}
 	if p.Total, err = work.place(ctx, &query); err != nil {
@@ -192,37 +214,66 @@ func (s *Console) records(k *cluster, r *http.Request) (*page, error) {
 	p.Range = p.Looked + p.Left
 	p.Reached = work.reached
 	p.Stopped = more && len(p.Rows) < pageLength
-	p.Live = work.newest && query.Next == "" && query.Until == ""
+	p.Live = work.newest && query.Next == "" && query.Until == "" && !p.Stopped
 	if more {
-		p.More = query.address(t.Topic, "next", work.position(p.Numbers))
+		p.linkRest(work.position(p.Numbers))
 	}
 	shown := &page{Template: "records", Title: t.Topic, Section: "topics", Data: p, Offline: k.explainTopics(ctx, t)}
 	if len(p.Rows) == 0 && len(p.Omitted) == len(work.cursors) {
 		shown.Status = http.StatusBadGateway
 	}
-	if p.Stopped && len(p.Rows) == 0 {
-		at := []string{"next", work.position(p.Numbers), "looked", strconv.FormatInt(p.Looked, 10)}
-		if query.Skipped || query.undecoded.reason.Load() != nil { // the browser leaves this page by itself
-			at = append(at, "skipped", "1")
-		}
-		p.More = query.address(t.Topic, at...)
-		p.Live = false
-		if !query.Stopped {
-			p.Stop = query.address(t.Topic, append(at, "stopped", "1")...)
-			shown.Further = p.More
-		}
+	if p.Stop != "" {
+		shown.Further = p.More
 	}
 	return shown, nil
+}
+
+// maxAddress is well below the longest address that brokers and reverse proxies accept.
+const maxAddress = 4000
+
+// linkRest sets the addresses that continue the search at a position, with what it has learned so far.
+func (p *recordsPage) linkRest(position string) {
+	q, at := &p.Query, []string{"next", position}
+	if !p.Filtered && !p.Stopped {
+		p.More = q.address(p.Topic, at...)
+		return
+	}
+	if p.Stopped {
+		at = append(at, "looked", strconv.FormatInt(p.Looked, 10))
+	}
+	if q.Skipped || q.undecoded.reason.Load() != nil {
+		at = append(at, "skipped", "1")
+	}
+	if p.isPartial() {
+		at = append(at, "partial", "1")
+	}
+	found := strconv.FormatInt(p.Matches(), 10)
+	at = append(at, "found", found)
+	p.More = q.address(p.Topic, at...)
+	if p.Stopped && len(p.Rows) == 0 && !q.Stopped {
+		p.Stop = q.address(p.Topic, append(at, "stopped", "1")...)
+	}
+	if !p.Filtered || p.Matches() == 0 {
+		return
+	}
+	if p.Count = q.addressOf(p.Topic, "count", at...); len(p.Count) > maxAddress {
+		p.Count = q.addressOf(p.Topic, "count", "found", found) // it starts again from the first page
+	}
+}
+
+// checkPartition fails if the query selects a partition that the topic lacks.
+func (q *query) checkPartition(t kadm.TopicDetail) error {
+	if _, ok := t.Partitions[q.partition]; !ok && q.partition >= 0 {
+		return notFound("Topic %s has no partition %d.", t.Topic, q.partition)
+	}
+	return nil
 }
 
 // left returns the number of offsets that the search still has to read.
 func (s *scan) left() (n int64) {
 	for _, c := range s.cursors {
-		if s.newest {
-			n += c.next - c.start
-		} else {
-			n += c.end - c.next
-		}
+		rest := c.rest(s.newest)
+		n += rest.To - rest.From
 	}
 	return n
 }
@@ -278,15 +329,8 @@ func (s *scan) position(numbers []int32) string {
 		if c.unplaced {
 			continue // the next page reads it from its beginning, if it is back
 		}
-		offset := c.next
-		if len(c.rows) > 0 {
-			offset = c.rows[0].Offset
-			if s.newest {
-				offset++
-			}
-		}
 		i, _ := slices.BinarySearch(numbers, c.partition)
-		next[i] = strconv.FormatInt(offset, 10)
+		next[i] = strconv.FormatInt(c.resume(s.newest), 10)
 	}
 	return strings.Join(next, ".")
 }

@@ -4,103 +4,114 @@ import (
 	"bufio"
 	"cmp"
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"weir/client/fetch"
-	"weir/client/jsonline"
 	"weir/internal/net/httpmemory"
 	"weir/protocol/record"
-	"weir/schema/records"
 )
 
 const (
-	savedRecords = 10_000          // in a file
-	savingTime   = 5 * time.Minute // for a search that finds little
-	savingBytes  = 32 << 20        // that are read at once
-	savingFiles  = 2               // that are written for one user at the same time
+	savingFiles = 2               // that are written or counted for one user at the same time
+	savingBytes = 24 << 20        // of lines that wait for their turn
+	savingStall = 5 * time.Minute // for a client that does not read
+	savingPiece = 64 << 10        // bytes that are sent together
 )
 
-// saveRecords sends the records that a page has found, and those of the next pages, as a file with
-// a line of JSON for each committed record. If the file cannot be completed, the connection ends, so
-// that the browser does not take a part for the whole.
+var errTooManySweeps = &failure{http.StatusServiceUnavailable,
+	"Too many downloads and counts are in progress. Try again when one has ended."}
+
+// saveRecords sends the committed records of all pages of a search, as a file with a line of JSON for each.
+// The file is complete, or the response fails.
 func (s *Console) saveRecords(k *cluster, w http.ResponseWriter, r *http.Request) {
 	if !s.saving.take(k.caller.User) {
-		s.render(w, k, failed(&failure{http.StatusServiceUnavailable, "Too many downloads are in progress. Try again " +
-			"in a minute."}))
+		s.render(w, k, failed(errTooManySweeps))
 		return
 	}
 	defer s.saving.release(k.caller.User)
 	ctx, stop := s.watch(k, w, r, k.mayRead(r))
 	defer stop()
-	ctx, cancel := context.WithTimeout(ctx, savingTime)
-	defer cancel()
-	work, err := k.records.searchFor(ctx, r)
-	if err == nil {
-		err = work.unreadable()
-	}
-	if err == nil {
-		err = work.awaitTransactions(ctx)
-	}
-	if err != nil {
-		s.render(w, k, failed(cmp.Or(revocation(ctx), namePermission(r, err))))
+	out := newFileResponse(ctx, w, r.PathValue("topic"), s.searchTime)
+	err := s.writeFile(ctx, k, r, out)
+	if err = cmp.Or(revocation(ctx), namePermission(r, err)); err == nil {
 		return
 	}
-	work.time = savingTime
-	work.budget = int64(httpmemory.Scale(savingBytes))
-	for _, c := range work.cursors {
-		c.chunk = max(c.chunk, int64(savedRecords/len(work.cursors)))
+	if u, ok := errors.AsType[*unreadableRecord](err); ok {
+		err = &failure{http.StatusBadGateway, "A record is unreadable, so the file would be incomplete. " +
+			sentence(u.Error()) + " To save the others, choose “skip unreadable records” on the topic's page."}
 	}
-	if work.newest {
-		if err := work.turnRound(ctx); err != nil {
-			s.render(w, k, failed(cmp.Or(revocation(ctx), namePermission(r, err))))
-			return
+	if !out.hasBegun {
+		s.render(w, k, failed(err))
+		return
+	}
+	s.config.Log.Warn("a download of records is incomplete", "topic", out.topic, "error", err)
+	out.abort(r, err)
+}
+
+func (s *Console) writeFile(ctx context.Context, k *cluster, r *http.Request, out *fileResponse) error {
+	work, err := k.records.newSweep(ctx, r, true)
+	if err != nil {
+		return err
+	}
+	if err := work.unreadable(); err != nil {
+		return err
+	}
+	if err := work.awaitTransactions(ctx); err != nil {
+		return err
+	}
+	m := newFileMerge(work, out, r.URL.Query().Get("unreadable") == "skip")
+	if len(m.queue) > 1 {
+		// The nth concurrent file gets an nth, so that all together leave about half the budget to other requests.
+		memory := httpmemory.Scale(savingBytes) / s.saving.running()
+		if err := httpmemory.FromContext(ctx).Reserve(ctx, memory); err != nil {
+			return err
 		}
+		m.share = memory / len(m.queue)
 	}
-	w.Header().Set("Content-Type", "application/x-ndjson")
-	w.Header().Set("Content-Disposition", fmt.Sprintf(`attachment; filename="%s.jsonl"`, work.topic.Topic))
-	err = work.writeFile(ctx, revocable{ctx, w})
-	if err = cmp.Or(revocation(ctx), err); err != nil {
-		s.config.Log.Warn("a download of records is incomplete", "topic", work.topic.Topic, "error", err)
-		_ = http.NewResponseController(w).Flush() // the connection is closed either way
-		panic(http.ErrAbortHandler)
+	if err := m.run(ctx); err != nil {
+		return err
 	}
+	return out.flush()
 }
 
 // awaitTransactions waits for the transactions that are open in the offsets of a file. It fails if one of them
 // still hides a committed transaction's records that the file should have.
-func (s *scan) awaitTransactions(ctx context.Context) error {
+func (s *sweep) awaitTransactions(ctx context.Context) error {
 	bounds, from := map[int32]fetch.Bounds{}, map[int32]int64{}
 	for _, c := range s.cursors {
-		if s.newest {
-			bounds[c.partition] = fetch.Bounds{Stable: c.stable, End: c.next}
-		} else if c.next < c.end {
-			bounds[c.partition], from[c.partition] = fetch.Bounds{Stable: c.stable, End: c.end}, c.next
+		if rest := c.rest(s.newest); rest.From < rest.To {
+			bounds[c.partition], from[c.partition] = fetch.Bounds{Stable: c.stable, End: rest.To}, rest.From
 		}
 	}
 	reader := fetch.NewReader(s.Client, s.topic, fetch.ReadCommitted)
 	reader.AwaitStable(ctx, bounds, time.Now().Add(fetch.StableWait))
 	for partition, b := range bounds {
 		hidden, err := s.findHidden(ctx, reader, partition, b, from[partition])
-		if err != nil {
+		hides := "hides"
+		switch {
+		case errors.Is(err, record.ErrTooLarge), errors.Is(err, fetch.ErrResponseTooLarge):
+			hides = "may hide"
+		case err != nil:
 			return err
+		case hidden == nil:
+			continue
 		}
-		if hidden != nil {
-			return &failure{http.StatusConflict, fmt.Sprintf("The file would be incomplete: an open transaction at offset %d "+
-				"of partition %d hides committed records. Try again after it has ended.", b.Stable, partition)}
-		}
+		return &failure{http.StatusConflict, fmt.Sprintf("The file would be incomplete: an open transaction at offset %d "+
+			"of partition %d %s committed records. Try again after it has ended.", b.Stable, partition, hides)}
 	}
 	return nil
 }
 
-// findHidden is fetch.Reader.FindHidden within the console's memory. A file never has very large batches, so the
-// search ends at one.
-func (s *scan) findHidden(
+// findHidden is fetch.Reader.FindHidden within the console's memory.
+func (s *sweep) findHidden(
 	ctx context.Context, reader *fetch.Reader, partition int32, b fetch.Bounds, from int64,
 ) (*kgo.Record, error) {
 	select {
@@ -110,104 +121,91 @@ func (s *scan) findHidden(
 		return nil, ctx.Err()
 	}
 	reader.Decompress = newUnpacker(ctx, maxUnpacked).decompress
-	hidden, err := reader.FindHidden(ctx, partition, b, from, func(r *kgo.Record) bool {
-		return r.Attrs.IsTransactional() && (s.match == nil || s.match(r)) // the scan gets the others anyway
+	return reader.FindHidden(ctx, partition, b, from, func(r *kgo.Record) bool {
+		if !r.Attrs.IsTransactional() { // the sweep gets it anyway
+			return false
+		}
+		matches, err := s.matches(r)
+		return matches || err != nil
 	})
-	if errors.Is(err, record.ErrTooLarge) || errors.Is(err, fetch.ErrResponseTooLarge) {
-		return nil, nil
-	}
-	return hidden, err
 }
 
-// incomplete returns why a file would lack records. Unlike a page, it has no place for a warning.
-func (s *scan) incomplete() error {
-	if outage := s.undecoded.outage.Load(); outage != nil {
-		return &failure{http.StatusBadGateway, "Some records cannot be searched. " + sentence(outage.Error())}
-	}
-	return s.unreadable()
+// fileResponse sends a file. It holds back the beginning, so that an early failure is a page with the reason.
+type fileResponse struct {
+	lines    *bufio.Writer
+	ctx      context.Context
+	w        http.ResponseWriter
+	topic    string
+	patience time.Duration // for which lines are held back
+	flushed  time.Time
+	hasBegun bool
 }
 
-// writeFile writes the records that the search finds. It fails if they are incomplete.
-func (s *scan) writeFile(ctx context.Context, to io.Writer) error {
-	w := bufio.NewWriterSize(to, 32<<10)
-	defer w.Flush() // fails only if the browser has gone
-	for saved, more := 0, true; more && saved < savedRecords; {
-		s.bytes = 0
-		var rows []row
-		var err error
-		if rows, more, err = s.run(ctx); err != nil {
-			return err
-		}
-		for _, row := range rows[:min(len(rows), savedRecords-saved)] {
-			if _, err := w.Write(row.encoded); err != nil {
-				return nil // the browser has gone
-			}
-		}
-		saved += len(rows)
-	}
-	return s.incomplete()
+func newFileResponse(ctx context.Context, w http.ResponseWriter, topic string, patience time.Duration) *fileResponse {
+	f := &fileResponse{ctx: ctx, w: w, topic: topic, patience: patience, flushed: time.Now()}
+	f.lines = bufio.NewWriterSize(f, savingPiece)
+	return f
 }
 
-// turnRound finds the records that a search for the newest ones would save, and lets the search
-// begin at the oldest of them. Programs that read the file write the records again in its order,
-// and in a compacted topic the last value of a key must stay the last.
-func (s *scan) turnRound(ctx context.Context) error {
-	encode := s.encode
-	s.encode = func(*kgo.Record) []byte { return nil } // only the offsets are needed
-	ends, first := map[int32]int64{}, map[int32]int64{}
-	for _, c := range s.cursors {
-		ends[c.partition] = c.next
+// Write implements io.Writer for f.lines.
+func (f *fileResponse) Write(p []byte) (int, error) {
+	if err := revocation(f.ctx); err != nil {
+		return 0, err
 	}
-	for found, more := 0, true; more && found < savedRecords; {
-		s.bytes = 0
-		var rows []row
-		var err error
-		if rows, more, err = s.run(ctx); err != nil {
-			return err
-		}
-		for _, r := range rows[:min(len(rows), savedRecords-found)] {
-			first[r.Partition] = r.Offset // each is older than the one before
-		}
-		found += len(rows)
+	if !f.hasBegun {
+		f.hasBegun = true
+		f.w.Header().Set("Content-Type", "application/x-ndjson")
+		f.w.Header().Set("Content-Disposition", fmt.Sprintf(`attachment; filename="%s.jsonl"`, f.topic))
 	}
-	for _, c := range s.cursors {
-		begin, found := first[c.partition]
-		if !found {
-			begin = ends[c.partition]
-		}
-		*c = cursor{partition: c.partition, start: begin, end: ends[c.partition], begun: begin, next: begin,
-			chunk: max(ends[c.partition]-begin, 1), err: c.err}
-	}
-	s.newest = false
-	s.encode = encode
-	return s.incomplete()
+	// It fails only without a connection. The server clears it after the response.
+	_ = http.NewResponseController(f.w).SetWriteDeadline(time.Now().Add(savingStall))
+	return f.w.Write(p)
 }
 
-// searchFor returns a search for the records that the address of a page or a file asks for.
-func (c *recordReader) searchFor(ctx context.Context, r *http.Request) (*scan, error) {
-	t, err := c.topic(ctx, r.PathValue("topic"))
+// flush sends the headers and all lines so far.
+func (f *fileResponse) flush() error {
+	f.flushed = time.Now()
+	if _, err := f.Write(nil); err != nil {
+		return err
+	}
+	if err := f.lines.Flush(); err != nil {
+		return err
+	}
+	return http.NewResponseController(f.w).Flush()
+}
+
+// flushIfDue shows a client and its proxies that a search with few matches progresses.
+func (f *fileResponse) flushIfDue() error {
+	if time.Since(f.flushed) < f.patience {
+		return nil
+	}
+	return f.flush()
+}
+
+// abort ends a file that has begun, without its last chunk, so that browsers and curl report a failure.
+// What they have saved ends with the reason, which is not JSON, so that no import accepts it.
+func (f *fileResponse) abort(r *http.Request, why error) {
+	// The connection is closed whether or not these work.
+	_, _ = io.WriteString(f.lines, "This file is incomplete. "+sentence(why.Error()))
+	_ = f.flush()
+	if !r.ProtoAtLeast(1, 1) {
+		resetConnection(f.w)
+	}
+	panic(http.ErrAbortHandler)
+}
+
+// resetConnection reports a failure over HTTP/1.0, which nginx may use towards the console. That version has no
+// chunks, so an orderly close would say that the response is complete.
+func resetConnection(w http.ResponseWriter) {
+	conn, _, err := http.NewResponseController(w).Hijack()
 	if err != nil {
-		return nil, err
+		return
 	}
-	q, err := parseQuery(r.URL.Query(), time.Now())
-	if err != nil {
-		return nil, err
+	if secured, ok := conn.(*tls.Conn); ok {
+		conn = secured.NetConn()
 	}
-	work := &scan{recordReader: c, topic: t, newest: q.Order == "newest", limit: pageLength,
-		columns: q.columns, hints: q.hints,
-		match:  q.filter(ctx, &c.decoder),
-		encode: func(r *kgo.Record) []byte { return c.encodeRecord(ctx, r) }}
-	work.undecoded = q.undecoded
-	_, err = work.place(ctx, &q)
-	return work, err
-}
-
-// encodeRecord returns a record as weir consume --json writes it. A value with a schema is also
-// there in a readable form, as the field decoded.
-func (c *decoder) encodeRecord(ctx context.Context, r *kgo.Record) []byte {
-	const otherFields = 256
-	found, _ := c.codec.Decode(ctx, r, records.Value) // the line has the bytes in any case
-	line := make([]byte, 0, otherFields+len(found.JSON)+(len(r.Key)+len(r.Value))*4/3)
-	line, _ = jsonline.AppendDownload(line, r, found.JSON) // fails only for invalid JSON
-	return line
+	if tcp, ok := conn.(*net.TCPConn); ok {
+		_ = tcp.SetLinger(0) // fails if the connection has ended
+	}
+	conn.Close()
 }

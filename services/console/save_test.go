@@ -1,7 +1,11 @@
 package console
 
 import (
+	"encoding/json"
+	"fmt"
 	"net/http"
+	"net/http/httptest"
+	"strings"
 	"testing"
 	"time"
 
@@ -37,5 +41,52 @@ func TestSaveBehindOpenTransaction(t *testing.T) {
 	for _, order := range []string{"newest", "oldest"} {
 		s.contains(s.get("/topics/t/file?order="+order, http.StatusConflict), "hides committed records")
 		s.contains(s.source("/topics/t/file?where=@key+not+in+(hidden,+x)&order="+order, 200), "plain")
+	}
+}
+
+// The order of time needs no memory, and the file has no limit.
+func TestFileMergesWithinAnyMemory(t *testing.T) {
+	s := start(t)
+	s.create("t", 5)
+	const n = 12_000
+	var all []*kgo.Record
+	for i := range n {
+		all = append(all, &kgo.Record{Topic: "t", Partition: int32(i * i / 7 % 5), Value: fmt.Append(nil, i), Timestamp: timeAt(i)})
+	}
+	s.produce(all...)
+	whole := s.source("/topics/t/file?next=1.1.1.1.1", 200)
+	lines := strings.SplitAfter(whole, "\n")
+	for i := range n {
+		var r struct{ Value string }
+		if len(lines) != n+1 || json.Unmarshal([]byte(lines[i]), &r) != nil || r.Value != fmt.Sprint(i) {
+			t.Fatalf("line %d of %d has %q", i, len(lines)-1, r.Value)
+		}
+	}
+	k, release := s.enter()
+	defer release()
+	for share, records := range map[int]int{0: 60, 20_000: n} {
+		w, r := httptest.NewRecorder(), httptest.NewRequest(http.MethodGet, "/?until="+iso(timeAt(records)), nil)
+		r.SetPathValue("topic", "t")
+		out := newFileResponse(t.Context(), w, "t", patience)
+		m := newFileMerge(must(k.records.newSweep(t.Context(), r, true)), out, false)
+		m.share = share
+		if err := m.run(t.Context()); err != nil || out.flush() != nil || w.Body.String() != strings.Join(lines[:records], "") {
+			t.Errorf("with %d bytes for a partition, the file differs: %v", share, err)
+		}
+	}
+}
+
+func TestSaveUndecodableRecord(t *testing.T) {
+	s := startWithSchemas(t)
+	s.create("t", 1)
+	for _, value := range []string{`{"n":1}`, "\x00\x00\x00\x00\x63\x02", "not JSON", `{"n":1}`} {
+		s.produce(&kgo.Record{Topic: "t", Value: []byte(value)})
+	}
+	s.contains(s.get("/topics/t/file?where=n=1", http.StatusBadGateway), "unreadable", "Partition 0, offset 1")
+	s.contains(s.get("/topics/t?where=n=1", 200), "Found at least 2 records")
+	for query, want := range map[string]int{"": 4, "where=n=1&unreadable=skip": 2, "where=n=1&order=offset&at=2": 1} {
+		if file := s.source("/topics/t/file?"+query, 200); strings.Count(file, "\n") != want {
+			t.Errorf("%q: want %d records:\n%s", query, want, file)
+		}
 	}
 }

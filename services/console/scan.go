@@ -32,18 +32,13 @@ const (
 // the records of a partition stay in the order of their offsets.
 type scan struct {
 	*recordReader
-	topic     kadm.TopicDetail
-	newest    bool // from the newest record back, otherwise on from the oldest
-	limit     int  // records that are shown
-	time      time.Duration
-	budget    int64 // bytes that are read at once, searchBytes by default
-	match     func(*kgo.Record) bool
-	columns   []*where.Path
-	hints     func() []string // about match, so far
-	undecoded *undecoded      // by match
-	// encode returns what a file has of a record. A file has only committed records. Without encode,
-	// the rows are for a page.
-	encode func(*kgo.Record) []byte
+	topic   kadm.TopicDetail
+	newest  bool // from the newest record back, otherwise on from the oldest
+	limit   int  // records that are shown
+	time    time.Duration
+	keep    int // rows that a partition holds before their turn, limit by default
+	match   func(*kgo.Record) bool
+	columns []*where.Path
 
 	cursors []*cursor
 	lock    sync.Mutex // for what follows
@@ -76,7 +71,6 @@ type row struct {
 	State        fetch.TxnState
 	TooLarge     bool // the batch of the record is larger than maxResponse
 	isDeadLetter bool
-	encoded      []byte
 }
 
 func (c *decoder) row(ctx context.Context, r *kgo.Record) row {
@@ -92,6 +86,25 @@ func (c *cursor) done(newest bool) bool {
 	return c.err != nil || newest && c.next <= c.start || !newest && c.next >= c.end
 }
 
+// resume returns the value of next with which another search gets the rows that this one has not returned.
+func (c *cursor) resume(newest bool) int64 {
+	switch {
+	case len(c.rows) == 0:
+		return c.next
+	case newest:
+		return c.rows[0].Offset + 1
+	}
+	return c.rows[0].Offset
+}
+
+// rest returns the offsets that the search has still to show.
+func (c *cursor) rest(newest bool) fetch.Range {
+	if newest {
+		return fetch.Range{From: c.start, To: c.resume(newest)}
+	}
+	return fetch.Range{From: c.resume(newest), To: c.end}
+}
+
 // run returns the records to show. more reports whether the partitions have others. The caller
 // has to report s.unreadable.
 func (s *scan) run(ctx context.Context) (rows []row, more bool, err error) {
@@ -102,7 +115,7 @@ func (s *scan) run(ctx context.Context) (rows []row, more bool, err error) {
 		if ctx.Err() != nil {
 			return nil, false, ctx.Err()
 		}
-		stopped := limited.Err() != nil || s.bytes > cmp.Or(s.budget, searchBytes)
+		stopped := limited.Err() != nil || s.bytes > searchBytes
 		if stopped {
 			s.step(ctx)
 		}
@@ -221,7 +234,7 @@ func (s *scan) advance(ctx context.Context, c *cursor) {
 	// A batch can begin before the chunk or end after it. All its records are searched, so that the
 	// console decompresses it only once.
 	offset, begin := from, from
-	end, looked, keep := c.end, 0, s.limit
+	end, looked, keep := c.end, 0, cmp.Or(s.keep, s.limit)
 	if s.newest {
 		begin, end = c.start, to
 	}
@@ -245,7 +258,6 @@ func (s *scan) advance(ctx context.Context, c *cursor) {
 		if len(records) > 0 {
 			from = min(from, records[0].Offset)
 		}
-		keep = s.rowsToKeep(c, records)
 		found = s.pick(ctx, records, found, keep)
 		looked += len(records)
 		begin = next
@@ -272,20 +284,6 @@ func (s *scan) advance(ctx context.Context, c *cursor) {
 	}
 }
 
-// rowsToKeep returns how many rows a cursor may hold of records like these. A page needs no more than it shows. A file
-// would have to read the rest of a batch again, so it keeps what fits the cursor's part of the budget.
-func (s *scan) rowsToKeep(c *cursor, records []fetch.Record) int {
-	if s.encode == nil || len(records) == 0 {
-		return s.limit
-	}
-	const rowBytes, expansion = 512, 2 // a row with its line's other fields, and Base64 with a decoded copy
-	bytes := 0
-	for _, r := range records {
-		bytes += rowBytes + expansion*(len(r.Key)+len(r.Value))
-	}
-	return max(s.limit, min(int(c.chunk), int(s.budget)/len(s.cursors)/(bytes/len(records))))
-}
-
 // keepNewest keeps the last rows of a chunk that begins at the offset from, in reverse order.
 func (c *cursor) keepNewest(found []row, from int64, limit int) {
 	c.next = from
@@ -304,7 +302,7 @@ func (s *scan) pick(ctx context.Context, records []fetch.Record, found []row, ke
 	fit := make([]fetch.Record, 0, len(records))
 	for _, r := range records {
 		bytes += int64(len(r.Key) + len(r.Value))
-		if (s.encode == nil || r.State == fetch.Committed) && (s.match == nil || s.match(r.Record)) {
+		if s.match == nil || s.match(r.Record) {
 			fit = append(fit, r)
 		}
 	}
@@ -315,11 +313,6 @@ func (s *scan) pick(ctx context.Context, records []fetch.Record, found []row, ke
 	}
 	found = slices.Grow(found, len(fit))
 	for _, r := range fit {
-		if s.encode != nil {
-			w := row{Partition: r.Partition, Offset: r.Offset, Time: r.Timestamp, encoded: s.encode(r.Record)}
-			found = append(found, w)
-			continue
-		}
 		w := s.row(ctx, r.Record)
 		w.State = r.State
 		_, w.isDeadLetter = redrive.Origin(r.Headers)

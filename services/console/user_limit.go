@@ -30,6 +30,13 @@ func (l *userLimit) take(user string) bool {
 	return true
 }
 
+// running returns the number of responses of all users.
+func (l *userLimit) running() int {
+	l.lock.Lock()
+	defer l.lock.Unlock()
+	return l.sum
+}
+
 func (l *userLimit) release(user string) {
 	l.lock.Lock()
 	defer l.lock.Unlock()

@@ -22,7 +22,7 @@ function selecting(area) {
 }
 
 // isReading reports whether a refresh would take away what the reader is looking at.
-const isReading = area => selecting(area) || !!area.querySelector(".expanded");
+const isReading = area => selecting(area) || area.matches(".held, :has(.expanded)");
 
 const make = (tag, className, textContent) => Object.assign(document.createElement(tag), {className, textContent});
 
@@ -38,8 +38,11 @@ async function refresh(area, marksNew = true) {
   if (!next && isDenied(answer)) return location.replace(location.href.split("#")[0]);
   if (!next) throw new Error("the response is another page");
   if (isReading(area) || query !== location.search) return; // the reader has typed since
+  // A search that has run out of time may lack matches that are shown.
+  if (next.querySelector("[data-stopped]") && area.querySelector("[data-id]")) return area.classList.add("held");
   const known = new Set(Array.from(area.querySelectorAll("[data-id]"), e => e.dataset.id));
   const focused = area.contains(document.activeElement) && document.activeElement.getAttribute("href");
+  const focusedID = area.contains(document.activeElement) && document.activeElement.id;
   const focusedRow = area.querySelector(".expand:focus")?.closest("tr").dataset.id, scrolled = area.querySelector(".scroll")?.scrollLeft;
   localTimes(next);
   for (const e of next.querySelectorAll("[data-id]")) e.classList.toggle("fresh", marksNew && !known.has(e.dataset.id));
@@ -48,7 +51,8 @@ async function refresh(area, marksNew = true) {
   if (focusedRow) area.querySelector(`[data-id="${focusedRow}"] .expand`)?.focus({preventScroll: true});
   const change = document.getElementById("change"), changed = page.getElementById("change");
   if (change && changed && change.dataset.state !== changed.dataset.state) change.replaceWith(changed);
-  if (focused) Array.from(area.querySelectorAll("a")).find(a => a.getAttribute("href") === focused)?.focus();
+  if (focusedID) document.getElementById(focusedID)?.focus({preventScroll: true});
+  else if (focused) Array.from(area.querySelectorAll("a")).find(a => a.getAttribute("href") === focused)?.focus();
 }
 
 // markStale says above an area that it shows an old state, or removes that note.
@@ -108,7 +112,7 @@ for (const tab of document.querySelectorAll("nav [aria-current]")) { // a narrow
 const main = document.getElementById("main");
 addEventListener("click", e => {
   const a = e.target.closest("a[href]");
-  if (a && !e.ctrlKey && !e.metaKey && !e.shiftKey && !/\/(value|key|file|header-\d+)$/.test(a.pathname) && !a.hash) main.setAttribute("aria-busy", "true");
+  if (a && !e.defaultPrevented && !e.ctrlKey && !e.metaKey && !e.shiftKey && !/\/(value|key|file|header-\d+)$/.test(a.pathname) && !a.hash) main.setAttribute("aria-busy", "true");
 });
 addEventListener("pageshow", () => main.removeAttribute("aria-busy"));
 addEventListener("keydown", e => {

@@ -17,8 +17,8 @@ async function readEvents(answer, signal, show) {
 
 // openEvents passes the data of a stream's events to show, and reconnects unless the server ends it for
 // good. status says why. EventSource would hide the reason of a denial, and give up at the status 502
-// or 503 of a restart.
-function openEvents(url, status, show) {
+// or 503 of a restart. body, if given, returns what each attempt posts.
+function openEvents(url, status, show, body) {
   const control = new AbortController(), {signal} = control, waiting = status.textContent;
   const silent = "The server is not responding.";
   const stop = why => {
@@ -26,7 +26,7 @@ function openEvents(url, status, show) {
     status.textContent = why;
   };
   const read = async () => {
-    const answer = await fetch(url, {headers: {Accept: "text/event-stream"}, signal});
+    const answer = await fetch(url, {method: body ? "POST" : "GET", body: body?.(), headers: {Accept: "text/event-stream"}, signal});
     if (!answer.ok) {
       const why = answer.headers.get("Content-Type")?.startsWith("text/plain") && (await answer.text()).trim();
       return answer.status >= 500 ? why : stop(why || "Stopped with HTTP status " + answer.status + ".");

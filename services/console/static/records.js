@@ -1,35 +1,102 @@
 "use strict";
 // Lists of records: searches, live records and expanded rows.
 
-// searchOn goes on with a search that has found nothing yet, until it finds something, reaches the
-// end, or the reader follows the link to stop it.
-async function searchOn(area) {
-  for (let stop; (stop = area.querySelector("[data-further]"));) {
-    const further = stop.dataset.further;
+// A search has its times with their UTC offset. Readers in the zone of its author see them as they were typed.
+if (new URLSearchParams(location.search).get("zone")?.split(",")[1] === Intl.DateTimeFormat().resolvedOptions().timeZone) {
+  for (const field of document.querySelectorAll(".query [data-typed]")) field.defaultValue = field.dataset.typed;
+}
+
+// extend shows the next page of a search, and keeps the matches that are shown, and their count.
+function extend(area, next) {
+  localTimes(next);
+  const table = area.querySelector(".scroll:has(.records)"), added = next.querySelector(".scroll:has(.records)");
+  if (!table) return area.replaceChildren(...next.childNodes);
+  const kept = ["#earlier"];
+  if (!next.querySelector("#counter")) counting?.abort(); // the search itself has reached the end
+  else if (area.querySelector("#counter:is(.running, .counted)")) kept.push("#found", "#counter");
+  for (const part of kept) next.querySelector(part)?.replaceWith(area.querySelector(part) ?? "");
+  table.querySelector("tbody").append(...added?.querySelector("tbody").children ?? []);
+  for (const node of Array.from(area.childNodes)) if (node !== table) node.remove();
+  const nodes = Array.from(next.childNodes), at = added ? nodes.indexOf(added) : nodes.length;
+  table.before(...nodes.slice(0, at));
+  table.after(...nodes.slice(at + 1));
+}
+
+let searching, counting; // their AbortControllers
+
+// searchOn continues a search at an address, until it finds something, reaches the end, or is called again.
+async function searchOn(area, address = area.querySelector("[data-further]").dataset.further) {
+  searching?.abort();
+  const {signal} = searching = new AbortController();
+  area.classList.add("held");
+  while (address && !signal.aborted) {
     try {
-      const answer = await fetch(further, {signal: AbortSignal.timeout(30000)});
+      area.setAttribute("aria-busy", !area.querySelector("[data-further]"));
+      const answer = await fetch(address, {signal: AbortSignal.any([signal, AbortSignal.timeout(30000)])});
       const next = new DOMParser().parseFromString(await answer.text(), "text/html").getElementById(area.id);
-      if (!next && isDenied(answer)) return location.replace(further);
+      if (!next && answer.status < 500) return location.assign(address); // that page says why
       if (!next) throw new Error("the response is another page");
       if (main.hasAttribute("aria-busy")) return; // the reader leaves the page
-      localTimes(next);
-      const focused = document.activeElement === stop;
-      area.replaceChildren(...next.childNodes);
-      history.replaceState(null, "", further);
-      if (focused) area.querySelector("[data-further]")?.focus();
+      const steps = ".extends, [data-further]", focused = document.activeElement.matches(steps);
+      if (!area.querySelector(".records")) history.replaceState(null, "", address);
+      extend(area, next);
+      if (focused) area.querySelector(steps)?.focus({preventScroll: true});
       markStale(area, false);
+      area.removeAttribute("aria-busy");
+      address = area.querySelector("[data-further]")?.dataset.further;
     } catch {
+      if (signal.aborted) return;
       markStale(area, true);
       await new Promise(done => setTimeout(done, 5000));
     }
   }
 }
 
+// countRest counts the matches beyond those that are shown, or stops doing so.
+async function countRest(area, counter) {
+  if (counter.classList.contains("running")) return counting.abort();
+  const {signal} = counting = new AbortController(), found = area.querySelector("#found");
+  const [progress, button] = counter.children;
+  const setRunning = running => {
+    counter.classList.toggle("running", running);
+    progress.hidden = !running;
+    button.textContent = running ? "Stop counting" : "Count the rest";
+  };
+  area.classList.add("held");
+  progress.removeAttribute("value");
+  setRunning(true);
+  let last = {Text: found.dataset.text ??= found.textContent}, why;
+  try {
+    const answer = await fetch(counter.dataset.events, {headers: {Accept: "text/event-stream"}, signal});
+    if (answer.ok) {
+      why = await readEvents(answer, signal, news => {
+        last = news;
+        found.textContent = news.Text;
+        progress.value = news.Share;
+      });
+    } else if (answer.headers.get("Content-Type")?.startsWith("text/plain")) {
+      why = await answer.text();
+    }
+  } catch { /* last.Ended says whether the count is complete */ }
+  setRunning(false);
+  counter.classList.toggle("counted", counter.hidden = !!last.Ended);
+  if (!last.Ended) found.textContent = last.Text + (signal.aborted ? " The count was stopped." : " The count failed. " + (why || "The server is not responding."));
+}
+
+document.querySelector(".query + #live")?.addEventListener("click", e => {
+  if (e.target.id === "count") return countRest(e.currentTarget, e.target.parentNode);
+  const step = e.target.closest(".extends, [data-further]");
+  if (!step || e.ctrlKey || e.metaKey || e.shiftKey) return;
+  e.preventDefault();
+  searchOn(e.currentTarget, step.href);
+});
+
 // toggle expands a row to the contents of the record's page, or collapses it. The URL lists the expanded rows.
 async function toggle(row) {
   const open = row.classList.toggle("open"), ids = Array.from(document.querySelectorAll("tr.open"), r => r.dataset.id);
   row.querySelector(".expand").setAttribute("aria-expanded", open);
-  history.replaceState(null, "", location.href.split("#")[0] + (ids.length ? "#open=" + ids : ""));
+  history.replaceState(history.state, "", location.href.split("#")[0] + (ids.length ? "#open=" + ids : ""));
+  row.dispatchEvent(new Event("expand", {bubbles: true}));
   if (!open) return row.nextElementSibling.remove();
   const below = make("tr", "expanded", ""), cell = below.insertCell();
   cell.colSpan = row.cells.length;
@@ -51,21 +118,66 @@ for (const id of new Set(location.hash.match(/\d+-\d+/g))) {
   if (row) toggle(row);
 }
 
-// follow adds new records at the top of the list, as the server sends them.
+// follow adds new records at the top of the list, as the server sends them. The page keeps the position, so that
+// any broker's console can continue there after a pause or a lost connection.
 function follow(area) {
-  const status = document.getElementById("following"), rows = area.querySelector("tbody");
-  openEvents(area.dataset.follow, status, news => {
-    const some = new DOMParser().parseFromString("<table><tbody>" + news.Rows + "</tbody></table>", "text/html").querySelectorAll("tr");
-    localTimes({querySelectorAll: () => Array.from(some).flatMap(r => Array.from(r.querySelectorAll("time")))});
-    for (const row of some) {
+  const [status, button, gaps] = ["following", "pause", "gaps"].map(id => document.getElementById(id));
+  const rows = area.querySelector("tbody"), waiting = status.textContent, most = Number(area.dataset.rows);
+  // A reader who comes back from a record's page gets the list from its beginning again.
+  const isBack = performance.getEntriesByType("navigation")[0]?.type === "back_forward";
+  let position = isBack && history.state?.position || area.dataset.position, events, isPaused = false, gapCount = 0;
+  history.replaceState({position}, "");
+  const markGap = why => {
+    const row = make("tr", "gap", "");
+    Object.assign(row.insertCell(), {colSpan: area.querySelectorAll("th").length, textContent: why});
+    rows.prepend(row);
+    gaps.textContent = (++gapCount === 1 ? "This list has a gap. " : `This list has ${gapCount} gaps. The latest: `) + why;
+    gaps.hidden = false;
+  };
+  const show = news => {
+    position = news.Position || position;
+    for (const row of news.IsRecreated ? rows.querySelectorAll("[data-id]") : []) { // its offset is another record's now
+      row.className = "gone";
+      delete row.dataset.id;
+      row.querySelector(".expand").remove();
+      row.querySelector(".offset a").replaceWith(row.querySelector(".offset a").textContent);
+    }
+    news.Gaps?.forEach(markGap);
+    const added = new DOMParser().parseFromString("<table><tbody>" + news.Rows + "</tbody></table>", "text/html");
+    localTimes(added);
+    for (const row of added.querySelectorAll("tr")) {
       row.classList.add("fresh");
       rows.prepend(row);
     }
-    for (const row of Array.from(rows.children).slice(500)) {
-      if (!row.matches(".open, .expanded")) row.remove();
+    const records = rows.querySelectorAll("tr:not(.gap)");
+    while (records.length > most && records[most].isConnected) rows.lastElementChild.remove();
+    while (rows.childElementCount > 2 * most) rows.lastElementChild.remove(); // a search can have only gaps
+    const usual = records.length >= most ? `New records appear at the top. The page keeps the newest ${most}.` : "New records appear at the top.";
+    status.textContent = news.Status || (records.length ? usual : waiting);
+  };
+  const update = () => {
+    button.textContent = isPaused ? "Resume" : "Pause";
+    if (isPaused || rows.querySelector(".open")) {
+      const running = events;
+      events = null;
+      running?.abort();
+      status.textContent = isPaused ? "Paused." : "Paused while a record is expanded.";
+    } else if (!events) {
+      status.textContent = waiting;
+      events = openEvents(area.dataset.follow, status, show, () => position);
+      events.signal.addEventListener("abort", () => {
+        if (!events) return;
+        isPaused = true; // by the server
+        update();
+      });
     }
-    status.textContent = news.Status || "New records appear at the top.";
+  };
+  button.addEventListener("click", () => {
+    isPaused = !isPaused;
+    update();
   });
+  rows.addEventListener("expand", update);
+  update();
 }
 const followed = document.querySelector("[data-follow]");
 if (followed) follow(followed);

@@ -32,5 +32,5 @@ function watch(list, stop) {
   });
 }
 
-const list = document.querySelector("[data-events]");
+const list = document.querySelector("#trace[data-events]");
 if (list) watch(list, document.getElementById("stop"));
