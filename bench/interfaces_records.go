@@ -46,11 +46,11 @@ func recordScenes() []scene {
 			{searches("key", "key", func(first *kgo.Record) string { return string(first.Key) }), kcatReads},
 			{searches("field", "where", func(first *kgo.Record) string { return fmt.Sprintf("order_id = %q", orderID(first)) }), kcatReads},
 			{searches("text", "text", orderID), kcatReads},
-			{downloads("console: download 10,000"), kcatDownloads},
+			{downloads("console: download"), kcatReadsJSON},
 			{restProduces("REST produce, JSON", "json", ""), kcatWritesKey},
 		}},
 		{10_000, "records", filled(3, zstdBatches), []comparison{
-			{downloads("console: download 10,000, 3 partitions, zstd"), kcatDownloads},
+			{downloads("console: download, 3 partitions, zstd"), kcatReadsJSON},
 		}},
 		{10_000, "records", fillWithJSONKeys, []comparison{{restConsumes("REST consume, JSON", "json"), kcatReadsJSON}}},
 		schemaScene("Avro", "AVRO",
@@ -178,26 +178,13 @@ func searches(by, parameter string, term func(first *kgo.Record) string) probe {
 	}}
 }
 
-const downloadRecords = 10_000
-
 func downloads(name string) probe {
 	return probe{name: name, run: func(t *trial) float64 {
 		file, used := t.console("/topics/orders/file")
-		expectText(file, "\n", min(t.n, downloadRecords))
+		expectText(file, "\n", t.n)
 		return used
 	}}
 }
-
-var kcatDownloads = probe{name: "`kcat -J` of as many", run: func(t *trial) float64 {
-	ends := t.ends(t.server.broker, "orders")
-	each, want := downloadRecords/len(ends), 0
-	for _, end := range ends {
-		want += min(end, each)
-	}
-	output, used := t.run("", kcatTool(t, "-C", "-e", "-J", "-t", "orders", "-o", fmt.Sprint(-each))...)
-	expectText(output, "\n", want)
-	return used
-}}
 
 func restType(format string) string { return "application/vnd.kafka." + format + ".v2+json" }
 
