@@ -67,7 +67,7 @@ func TestSaveRecords(t *testing.T) {
 		all = append(all, &kgo.Record{Topic: "a", Partition: int32(i % 3), Value: []byte(value), Timestamp: timeAt(i)})
 	}
 	s.produce(all...)
-	s.contains(s.source("/topics/a?where=n+%3D+2", 200), "Found 50 records", `href="/topics/a/file?next=&amp;order=newest&amp;where=n&#43;%3D&#43;2"`)
+	s.contains(s.source("/topics/a?where=n+%3D+2", 200), "Found at least 50 records", `href="/topics/a/file?now=`, `&amp;order=newest&amp;where=n&#43;%3D&#43;2"`)
 	file := s.source("/topics/a/file?where=n+%3D+2", 200)
 	if n := strings.Count(file, "\n"); n != 100 || strings.Contains(file, `{\"n\":1}`) {
 		t.Errorf("the file has %d lines: %.300s", n, file)
@@ -82,7 +82,7 @@ func TestSaveRecords(t *testing.T) {
 		}
 		before = r.Time
 	}
-	if next := s.source("/topics/a/file?order=newest&next=100.100.100", 200); strings.Count(next, "\n") != 300 {
+	if next := s.source("/topics/a/file?order=newest&next=100.100.100", 200); strings.Count(next, "\n") != 400 {
 		t.Errorf("the file of a later page has %d lines", strings.Count(next, "\n"))
 	}
 	resp, err := http.Get(s.url + "/topics/a/file")

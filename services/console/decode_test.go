@@ -50,7 +50,7 @@ func TestSchemaRegistry(t *testing.T) {
 	decoding.contains(decoding.get("/topics/orders?order=oldest", 200),
 		"Some records are not decoded. The data does not match schema 1", "ada", `{"id":42,"by":`)
 	decoding.contains(decoding.get("/topics/orders?key=ada", 200), "Found 1 record among 4 records")
-	decoding.contains(decoding.get("/topics/orders?text=%22id%22:42", 200), "Found 1 record among 4 records")
+	decoding.contains(decoding.get("/topics/orders?text=%22id%22:42", 200), "Found at least 1 record among 4 records")
 
 	without := startWith(t, nil)
 	without.create("orders", 1)

@@ -1,6 +1,9 @@
 package console
 
-import "net/http"
+import (
+	"net/http"
+	"path"
+)
 
 // errReadOnly is the answer to every change, if Config.ReadOnly is set.
 var errReadOnly = &failure{http.StatusForbidden, "This console is read-only, because of the broker config " +
@@ -12,9 +15,10 @@ var onlyChanges = map[string]bool{"create": true, "delete": true, "empty": true,
 	"unregister": true, "empty-plan": true, "move-plan": true, "question": true}
 
 // changesCluster reports whether a request can change the cluster. Requests with the methods GET
-// and HEAD never do, and users must be able to log in and out.
+// and HEAD never do, and users must be able to log in and out. A live page posts its position.
 func changesCluster(r *http.Request) bool {
-	return r.Method != http.MethodGet && r.Method != http.MethodHead &&
+	isLive, _ := path.Match("/topics/*/follow", r.URL.EscapedPath()) // the pattern is valid
+	return r.Method != http.MethodGet && r.Method != http.MethodHead && !isLive &&
 		r.URL.Path != "/login" && r.URL.Path != "/logout"
 }
 
