@@ -8,7 +8,8 @@
 //
 // Start with routes.go, which lists the pages. Each page has a file and a template in
 // pages/. To show the records of a topic, records.go parses the query and scan.go fetches the
-// records from the brokers. text.go converts the bytes of records to text that is safe to show.
+// records from the brokers. sweep.go reads the rest of a search for count.go and save.go, and
+// follow_position.go has the position that a live page keeps. text.go converts the bytes of records to text that is safe to show.
 // schemas.go lists the subjects of a schema registry, and encode.go writes records with schemas.
 // flow.go draws who writes and reads each topic. clusters.go puts the consoles of several clusters behind one address.
 //
