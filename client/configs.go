@@ -33,6 +33,20 @@ func (e ConfigEntry) Text() string {
 	return *e.Value
 }
 
+// ValueAt returns the value that a source has for the entry, also if a stronger one overrides it. The value is nil
+// if it is sensitive.
+func (e ConfigEntry) ValueAt(source kmsg.ConfigSource) (value *string, isSet bool) {
+	for _, s := range e.ConfigSynonyms {
+		if s.Source == source && s.Name == e.Name {
+			return s.Value, true
+		}
+	}
+	if e.Source == source && len(e.ConfigSynonyms) == 0 {
+		return e.Value, true
+	}
+	return nil, false
+}
+
 // Described has the settings of one resource, or the error with which the broker refused them.
 type Described struct {
 	Name    string
@@ -132,6 +146,35 @@ func (c *Client) ValidateConfigs(
 	ctx context.Context, kind kmsg.ConfigResourceType, name string, set Properties, remove []string,
 ) error {
 	return c.alterConfigs(ctx, kind, name, set, remove, true)
+}
+
+// ConfigChange sets or removes one config of a topic, a group, a broker or all brokers.
+type ConfigChange struct {
+	Kind     kmsg.ConfigResourceType
+	Resource string // "" for all brokers
+	Name     string
+	Value    *string // nil removes it
+}
+
+// Source returns where the value is stored.
+func (c ConfigChange) Source() kmsg.ConfigSource {
+	switch {
+	case c.Kind == TopicResource:
+		return kmsg.ConfigSourceDynamicTopicConfig
+	case c.Kind != BrokerResource:
+		return kmsg.ConfigSourceGroupConfig
+	case c.Resource == "":
+		return kmsg.ConfigSourceDynamicDefaultBrokerConfig
+	}
+	return kmsg.ConfigSourceDynamicBrokerConfig
+}
+
+// ChangeConfig makes a change, or only validates it.
+func (c *Client) ChangeConfig(ctx context.Context, change ConfigChange, validate bool) error {
+	if change.Value == nil {
+		return c.alterConfigs(ctx, change.Kind, change.Resource, nil, []string{change.Name}, validate)
+	}
+	return c.alterConfigs(ctx, change.Kind, change.Resource, Properties{change.Name: *change.Value}, nil, validate)
 }
 
 func (c *Client) alterConfigs(
