@@ -76,6 +76,7 @@ func TestBrokers(t *testing.T) {
 	b.everyLook("broker")
 	b.visit("/brokers/1?edit=log.retention.ms")
 	b.fill("Change", "value", "2d")
+	b.fill("Change the config")
 	b.sees("The config was changed.")
 
 	b.visit("/group/settings?id=readers&edit=consumer.session.timeout.ms")

@@ -91,18 +91,18 @@ func (b *browser) confirmRecords(c *kgo.Client) {
 	b.edit("/topics/orders/empty", "to", "end")
 	b.everyLook("select records")
 	b.fill("Preview")
-	b.sees("This deletes 30 records.")
+	b.sees("This deletes up to 30 records.")
 	b.click("form.confirm a")
 	b.equals(`document.querySelector("[name=to]")?.value`, "end")
 	b.fill("Preview", "to", "offset", "at", "1", "partition", "2")
-	b.confirm("This deletes 1 record.", "Delete the records", "The records were deleted.")
+	b.confirm("This deletes up to 1 record.", "Delete the records", "The records were deleted.")
 	b.equals(starts, "0,0,1")
 
 	b.edit("/topics/orders/empty", "to", "end", "partition", "0")
 	b.fill("Preview")
-	b.sees("This deletes 10 records.")
+	b.sees("This deletes up to 10 records.")
 	write(3)
-	b.confirm("This deletes 10 records.", "Delete the records", "The records were deleted.")
+	b.confirm("This deletes up to 10 records.", "Delete the records", "The records were deleted.")
 	b.equals(starts, "10,0,1")
 }
 
@@ -120,7 +120,7 @@ func (b *browser) confirmOffsets(c *kgo.Client) {
 	b.edit("/group?id=billing", "to", "offset", "at", "5", "topic", "orders", "partition", "1", "offsets-of", "payments")
 	b.everyLook("select offsets")
 	b.fill("Preview")
-	b.confirm("The group will skip 3 records.", "Reset offsets", "The offsets were reset.")
+	b.confirm("The group will skip up to 3 records.", "Reset offsets", "The offsets were reset.")
 	b.equals(committed("orders-1"), "5")
 
 	b.edit("/group?id=billing", "topic", "orders", "offsets-of", "payments")

@@ -176,7 +176,7 @@ func (b *browser) skipRecord() {
 	b.visit("/group?id=billing")
 	b.everyLook("skip")
 	b.click(`[data-id="orders-1"] .change`)
-	b.sees("The group will skip 1 record.")
+	b.sees("The group will skip up to 1 record.")
 	b.fill("Reset offsets")
 	b.fill("Preview", "to", "offset", "at", "2", "topic", "orders", "partition", "0")
 	b.fill("Reset offsets")

@@ -128,11 +128,14 @@ func (s *Console) changeACL(k *cluster, r *http.Request) (string, error) {
 	resource := client.ACLResource{Type: kind, Name: &name, Pattern: pattern}
 	entry := client.ACLEntry{Principal: principal, Host: host,
 		Operation: client.ParseOperation(strings.ToUpper(r.PostFormValue("operation"))), Permission: permission}
+	before, unknown := k.DescribeACLs(r.Context(), resource) // only for the notice
+	existed := slices.ContainsFunc(before, func(a client.ACL) bool { return a.Entry == entry })
 	if r.PostFormValue("action") == "delete" {
-		return "/acls?done=unacl", k.DeleteACLs(r.Context(), resource, []client.ACLEntry{entry})
+		return "/acls?done=" + doneUnless(unknown == nil && !existed, "unacl"),
+			k.DeleteACLs(r.Context(), resource, []client.ACLEntry{entry})
 	}
 	if err := (client.ACL{Resource: resource, Entry: entry}).CheckUseful(); err != nil {
 		return "", invalid("Nothing was changed, because %s.", safe(err.Error()))
 	}
-	return "/acls?done=acl", k.CreateACLs(r.Context(), resource, []client.ACLEntry{entry})
+	return "/acls?done=" + doneUnless(existed, "acl"), k.CreateACLs(r.Context(), resource, []client.ACLEntry{entry})
 }

@@ -60,15 +60,20 @@ func (c *cluster) menuFor(p *page) menu {
 	return *cmp.Or(c.lastMenu.Load(), &menu{})
 }
 
-// linksGroupConfigs reports whether the page of a group links to its configs.
-func (c *cluster) linksGroupConfigs(ctx context.Context, g client.Group) bool {
+// lacksOnGroup returns a test for the permissions that the user is known to lack on a group.
+func (c *cluster) lacksOnGroup(ctx context.Context, g client.Group) func(kmsg.ACLOperation) bool {
 	if c.caller.Allows != nil || c.isUnrestricted() {
-		return c.caller.May(acl.DescribeConfigs, acl.Group, g.ID)
+		return func(op kmsg.ACLOperation) bool { return !c.caller.May(acl.Operation(op), acl.Group, g.ID) }
 	}
-	ctx, cancel := context.WithTimeout(ctx, askTimeout)
-	defer cancel()
-	allowed, err := c.GroupOperations(ctx, g)
-	return err != nil || !allowed.Lacks(kmsg.ACLOperationDescribeConfigs)
+	ask := sync.OnceValues(func() (client.Operations, error) {
+		ctx, cancel := context.WithTimeout(ctx, askTimeout)
+		defer cancel()
+		return c.GroupOperations(ctx, g)
+	})
+	return func(op kmsg.ACLOperation) bool {
+		allowed, err := ask()
+		return err == nil && allowed.Lacks(op)
+	}
 }
 
 // askBrokers returns a test that requests authorized operations once, when it first needs them. own is the

@@ -107,8 +107,9 @@ func findUnevenness(all []*brokerShare) (found []unevenness) {
 // heldPartition is a partition of which a broker has a replica.
 type heldPartition struct {
 	client.TopicPartition
-	Leads bool
-	Size  int64 // -1 if it is unknown
+	Leads     bool
+	IsOffline bool  // the partition has no leader
+	Size      int64 // -1 if it is unknown
 }
 
 type heldPage struct {
@@ -146,7 +147,7 @@ func showHeld(k *cluster, r *http.Request) (*page, error) {
 			if !slices.Contains(detail.Replicas, p.ID) {
 				continue
 			}
-			row := heldPartition{Leads: detail.Leader == p.ID, Size: -1,
+			row := heldPartition{Leads: detail.Leader == p.ID, IsOffline: detail.Leader < 0, Size: -1,
 				TopicPartition: client.TopicPartition{Topic: t.Topic, Partition: detail.Partition}}
 			if size, ok := sizes[client.Replica{TopicPartition: row.TopicPartition, Broker: p.ID}]; ok {
 				row.Size = size

@@ -1,6 +1,7 @@
 package console
 
 import (
+	"cmp"
 	"context"
 	"net/http"
 	"net/url"
@@ -236,6 +237,11 @@ func removeIDs(all, removed []int32) (rest []int32) {
 	return rest
 }
 
+// state identifies a reassignment. It differs for a later one of the same partition to other brokers.
+func (m move) state() string {
+	return placement{TopicPartition: m.TopicPartition, After: m.After}.Field()
+}
+
 // selectMoves returns the running reassignments with these values of move.Field, or all without any.
 func (c *cluster) selectMoves(ctx context.Context, fields []string) (moves []move, err error) {
 	running, err := c.ListReassignments(ctx)
@@ -244,7 +250,7 @@ func (c *cluster) selectMoves(ctx context.Context, fields []string) (moves []mov
 	}
 	only := slices.Sorted(slices.Values(splitFields(fields)))
 	for _, p := range client.SortedPartitions(running) {
-		m := move{TopicPartition: p}
+		m := move{TopicPartition: p, After: removeIDs(running[p].Replicas, running[p].Removing)}
 		if _, found := slices.BinarySearch(only, m.Field()); found || len(fields) == 0 {
 			moves = append(moves, m)
 		}
@@ -269,54 +275,80 @@ func confirmCancellation(k *cluster, r *http.Request) (*page, error) {
 	if hidden > 0 {
 		names = append(names, "and "+count(hidden)+" more")
 	}
+	var states []string // one for each, because some may end meanwhile
+	for _, m := range moves {
+		states = append(states, m.state())
+	}
 	q := &question{Text: "Stop reassigning " + plural(len(moves), "partition") + "?",
 		Details: []string{strings.Join(names, ", "), "The previous replicas remain, and the unfinished copies are deleted."},
-		Confirm: confirmation{Action: "/brokers", Fields: url.Values{"action": {"cancel"}, "partition": joinFields(moves)},
-			Button: "Stop reassigning", Danger: true, Cancel: "/brokers"}}
+		Confirm: confirmation{Action: "/brokers", Button: "Stop reassigning", Danger: true, Cancel: "/brokers",
+			Fields: url.Values{"action": {"cancel"}, "partition": joinFields(moves), shownField: {strings.Join(states, " ")}}}}
 	return q.page("brokers"), nil
 }
 
 // changeBrokers elects the preferred leaders, cancels moves, or removes their limit.
 func changeBrokers(k *cluster, r *http.Request) (string, error) {
-	if r.PostFormValue("action") == "unlimit" {
-		return "/brokers?done=unlimited", k.RemoveCopyLimit(r.Context())
-	}
-	if r.PostFormValue("action") == "elect" {
-		failed, err := k.ElectLeaders(r.Context(), 0, nil)
+	switch action := r.PostFormValue("action"); action {
+	case "unlimit":
+		m, err := k.admin.BrokerMetadata(r.Context())
 		if err != nil {
 			return "", err
 		}
-		for _, p := range client.SortedPartitions(failed) {
-			if failed[p] != nil && !client.Is(failed[p], protocol.ElectionNotNeeded) {
-				return "", partitionError(p, failed[p])
-			}
-		}
-		return "/brokers?done=elected", nil
-	}
-	if action := r.PostFormValue("action"); action != "" && action != "cancel" {
+		wasUnlimited := k.FindCopyLimit(r.Context(), m.Brokers.NodeIDs()) == 0
+		return "/brokers?done=" + doneUnless(wasUnlimited, "unlimited"), k.RemoveCopyLimit(r.Context())
+	case "elect":
+		elected, err := k.electPreferred(r, nil)
+		return "/brokers?done=" + doneUnless(elected == 0, "elected"), err
+	case "", "cancel":
+		return k.cancelMoves(r)
+	default:
 		return "", invalid("The action %q is unknown. Reload the page.", action)
 	}
-	moves, err := k.selectMoves(r.Context(), r.PostForm["partition"])
+}
+
+// electPreferred elects the preferred leaders of partitions, or of all for nil.
+func (c *cluster) electPreferred(r *http.Request, partitions []client.TopicPartition) (elected int, err error) {
+	results, err := c.ElectLeaders(r.Context(), 0, partitions)
+	if err != nil {
+		return 0, err
+	}
+	for _, err := range results {
+		elected += flag(err == nil)
+	}
+	rejected, err := firstFailure(results, protocol.ElectionNotNeeded)
+	if err != nil {
+		err = failedPartly(r, elected, elected+rejected, "preferred leaders were elected", err)
+	}
+	return elected, err
+}
+
+func (c *cluster) cancelMoves(r *http.Request) (string, error) {
+	moves, err := c.selectMoves(r.Context(), r.PostForm["partition"])
 	if err != nil {
 		return "", err
 	}
-	cancelled := map[client.TopicPartition][]int32{}
+	shown := slices.Sorted(slices.Values(splitFields(r.PostForm[shownField])))
+	running := map[client.TopicPartition][]int32{}
 	for _, m := range moves {
-		cancelled[m.TopicPartition] = nil
+		if _, found := slices.BinarySearch(shown, m.state()); !found && shown != nil {
+			return "", outdated("The reassignment of " + m.TopicPartition.String() + " got other brokers")
+		}
+		running[m.TopicPartition] = nil
 	}
-	if len(cancelled) > 0 {
-		failed, err := k.Reassign(r.Context(), cancelled, false)
-		if err != nil {
+	var rejections map[client.TopicPartition]error
+	if len(running) > 0 {
+		if rejections, err = c.Reassign(r.Context(), running, false); err != nil {
 			return "", err
 		}
-		for _, p := range client.SortedPartitions(failed) {
-			ended := client.Is(failed[p], protocol.NoReassignmentInProgress)
-			if !ended {
-				return "", partitionError(p, failed[p])
-			}
-		}
 	}
-	return "/brokers?done=cancelled", nil
+	cancelled := len(running) - len(rejections)
+	if rejected, err := firstFailure(rejections, protocol.NoReassignmentInProgress); err != nil {
+		return "", failedPartly(r, cancelled, cancelled+rejected, "reassignments were cancelled", err)
+	}
+	if cancelled > 0 && cancelled < max(len(running), len(shown)) {
+		return "/brokers?done=cancelled&done=too-late", nil
+	}
+	return "/brokers?done=" + doneUnless(cancelled == 0, "cancelled"), nil
 }
 
 // brokerPage has the settings of a broker.
@@ -347,6 +379,9 @@ func showBroker(k *cluster, r *http.Request, f form) (*page, error) {
 		return nil, &failure{http.StatusBadGateway, "Broker " + r.PathValue("broker") + " is offline. Its configs " +
 			"can be read only from the broker itself."}
 	}
+	if plan := k.showRetention(r, f, typedChange(r, client.BrokerResource, f.Value("broker"))); plan != nil {
+		return plan, nil
+	}
 	if p.Table, err = k.listSettings(r, f, client.BrokerResource, r.PathValue("broker")); err != nil {
 		return nil, err
 	}
@@ -355,6 +390,10 @@ func showBroker(k *cluster, r *http.Request, f form) (*page, error) {
 
 // changeBroker changes a setting of a broker or, if the form names none, of all brokers.
 func changeBroker(k *cluster, r *http.Request) (string, error) {
-	return "/brokers/" + url.PathEscape(r.PathValue("broker")) + "?done=set",
-		k.changeSetting(r, client.BrokerResource, r.PostFormValue("broker"))
+	shown, chosen := r.PathValue("broker"), r.PostFormValue("broker")
+	done, err := k.changeSetting(r, typedChange(r, client.BrokerResource, chosen), cmp.Or(chosen, shown))
+	if done == nil {
+		return "", err
+	}
+	return "/brokers/" + url.PathEscape(shown) + "?" + url.Values{"done": done}.Encode(), nil
 }

@@ -40,9 +40,9 @@ func TestBrokerPages(t *testing.T) {
 	s.contains(s.post("/move", 422), "There are no partitions to move.")
 	s.contains(s.post("/move", 422, "move", "orders/0"), "orders/0 is not a topic, a partition and brokers.")
 	s.contains(s.post("/move", 422, "move", "orders/0/x"), "x is not a broker ID.")
-	s.contains(s.post("/brokers", 200, "action", "elect"), "The preferred leaders were elected.")
+	s.contains(s.post("/brokers", 200, "action", "elect"), "Nothing was changed: no partition needed an election.")
 	s.contains(s.post("/brokers", 422, "action", "elekt"), "is unknown")
-	s.contains(s.post("/brokers", 200), "The reassignment was cancelled.")
+	s.contains(s.post("/brokers", 200), "Nothing was cancelled")
 }
 
 // Partitions move as the page says, and a broker that has stopped is still listed.

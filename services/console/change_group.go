@@ -3,6 +3,7 @@ package console
 import (
 	"context"
 	"fmt"
+	"maps"
 	"math"
 	"net/http"
 	"net/url"
@@ -24,21 +25,15 @@ type offsetChange peek.OffsetChange
 // Field is what the form to set the offset sends: topic/partition/offset.
 func (c offsetChange) Field() string { return fmt.Sprintf("%s/%d/%d", c.Topic, c.Partition, c.After) }
 
+// position returns the first offset of the log that the group has not read. Deleted records cannot be read, and
+// without a commit all others may be unread.
+func (c offsetChange) position() int64 { return min(max(c.Before, c.Start), c.End) }
+
 // Again returns the number of offsets that the group will read again.
-func (c offsetChange) Again() int64 {
-	if c.Before < 0 {
-		return 0
-	}
-	return max(0, c.Before-c.After)
-}
+func (c offsetChange) Again() int64 { return max(0, c.position()-c.After) }
 
 // Skipped returns the number of offsets that the group will not read.
-func (c offsetChange) Skipped() int64 {
-	if c.Before < 0 {
-		return 0
-	}
-	return max(0, c.After-c.Before)
-}
+func (c offsetChange) Skipped() int64 { return max(0, c.After-c.position()) }
 
 // offsetsPage shows what a change of a group's offsets will do.
 type offsetsPage struct {
@@ -49,29 +44,85 @@ type offsetsPage struct {
 	Confirm confirmation
 }
 
-// offsets shows which offsets a group will have, before the user sets them. After a mistake in the
-// form, the page of the group appears again with what was typed.
-func (s *Console) offsets(k *cluster, r *http.Request) (*page, error) {
-	name := r.URL.Query().Get("id")
-	group, ok, err := k.FindGroup(r.Context(), name)
+// committedGroup is a group with its offsets.
+type committedGroup struct {
+	client.Group
+	offsets map[client.TopicPartition]int64
+}
+
+// findCommitted fails for a group that does not exist, because a commit would create it.
+func (c *cluster) findCommitted(ctx context.Context, name string) (*committedGroup, error) {
+	group, ok, err := c.FindGroup(ctx, name)
 	if err != nil {
 		return nil, err
 	}
 	if !ok {
 		return nil, notFound("Group %s does not exist.", safe(name))
 	}
-	changes, err := k.planOffsets(r.Context(), group, r.URL.Query())
+	offsets, err := c.OffsetsOf(ctx, group)
+	return &committedGroup{group, offsets}, err
+}
+
+// offsetsOf returns the offsets for a topic, or all for "".
+func (g *committedGroup) offsetsOf(topic string) map[client.TopicPartition]int64 {
+	offsets := maps.Clone(g.offsets)
+	maps.DeleteFunc(offsets, func(p client.TopicPartition, _ int64) bool { return topic != "" && p.Topic != topic })
+	return offsets
+}
+
+const commitsChanged = "The group's committed offsets changed"
+
+// resetState identifies what a reset to these offsets relies on: the group's commits, and the IDs of the topics.
+func (c *cluster) resetState(
+	ctx context.Context, g *committedGroup, offsets map[client.TopicPartition]int64,
+) (string, error) {
+	state := []any{g.offsets}
+	for name := range client.ByTopic(client.SortedPartitions(offsets)) {
+		t, err := c.topic(ctx, name)
+		if err != nil {
+			return "", err
+		}
+		state = append(state, t.ID)
+	}
+	return stateOf(state...), nil
+}
+
+func newOffsets(changes []offsetChange) map[client.TopicPartition]int64 {
+	offsets := map[client.TopicPartition]int64{}
+	for _, c := range changes {
+		offsets[c.TopicPartition] = c.After
+	}
+	return offsets
+}
+
+// offsets shows which offsets a group will have, before the user sets them. After a mistake in the
+// form, the page of the group appears again with what was typed.
+func (s *Console) offsets(k *cluster, r *http.Request) (*page, error) {
+	typed := r.URL.Query()
+	name := typed.Get("id")
+	group, err := k.findCommitted(r.Context(), name)
 	if err != nil {
-		p, broken := s.group(k, r, form{r.URL.Query(), safeText(cause(err).Error())})
+		return nil, err
+	}
+	changes, err := k.planOffsets(r.Context(), group, typed)
+	if err != nil {
+		p, broken := s.group(k, r, form{typed, problemOf(err)})
 		if broken != nil {
 			return nil, broken
 		}
 		p.Status = http.StatusUnprocessableEntity
 		return p, nil
 	}
+	state, err := k.resetState(r.Context(), group, newOffsets(changes))
+	if err != nil {
+		return nil, err
+	}
 	back := "/group?id=" + url.QueryEscape(name)
 	p := &offsetsPage{Name: name, Rows: changes, Confirm: confirmation{Action: back,
-		Fields: url.Values{"offset": joinFields(changes)}, Button: "Reset offsets", Cancel: back}}
+		Fields: url.Values{"offset": joinFields(changes), shownField: {state}}, Button: "Reset offsets", Cancel: back}}
+	for _, field := range []string{"to", "at", "topic", "partition"} { // only to fill the form after a rejection
+		p.Confirm.Fields.Set(field, typed.Get(field))
+	}
 	for _, c := range changes {
 		p.Again += c.Again()
 		p.Skipped += c.Skipped()
@@ -82,78 +133,114 @@ func (s *Console) offsets(k *cluster, r *http.Request) (*page, error) {
 // confirmGroupDeletion asks whether to delete a group, or its offsets for one topic.
 func confirmGroupDeletion(k *cluster, r *http.Request) (*page, error) {
 	query := r.URL.Query()
-	name := query.Get("id")
-	group, ok, err := k.FindGroup(r.Context(), name)
+	name, topic := query.Get("id"), query.Get("offsets-of")
+	group, err := k.findCommitted(r.Context(), name)
 	if err != nil {
 		return nil, err
 	}
-	if !ok {
-		return nil, notFound("Group %s does not exist.", safe(name))
-	}
-	back := "/group?id=" + url.QueryEscape(name)
+	back, lost := "/group?id="+url.QueryEscape(name), group.offsetsOf(topic)
 	q := &question{Text: "Delete group " + safe(name) + " with its offsets for all topics?",
-		Details: []string{"This cannot be undone. If the group reads again, it starts where auto.offset.reset says."},
-		Confirm: confirmation{Action: back, Fields: url.Values{"action": {"delete"}}, Button: "Delete the group",
-			Danger: true, Cancel: back}}
-	if !query.Has("offsets-of") {
-		return q.page("groups"), nil
-	}
-	topic := query.Get("offsets-of")
-	committed, err := k.OffsetsOf(r.Context(), group)
-	if err != nil {
-		return nil, err
-	}
-	for p := range committed {
-		if p.Topic == topic {
-			q.Text = "Delete the offsets of group " + safe(name) + " for topic " + topic + "?"
-			q.Confirm.Fields = url.Values{"action": {"delete-offsets"}, "offsets-of": {topic}}
-			q.Confirm.Button = "Delete the offsets"
-			return q.page("groups"), nil
+		Details: []string{"This deletes " + plural(len(lost), "committed offset") + ", and cannot be undone. If the group " +
+			"reads again, it starts where auto.offset.reset says."},
+		Confirm: confirmation{Action: back, Fields: url.Values{"action": {"delete"}, shownField: {stateOf(lost)}},
+			Button: "Delete the group", Danger: true, Cancel: back}}
+	if query.Has("offsets-of") {
+		if topic == "" || len(lost) == 0 {
+			return nil, notFound("Group %s has no committed offsets for this topic.", safe(name))
 		}
+		q.Text = "Delete the offsets of group " + safe(name) + " for topic " + topic + "?"
+		q.Confirm.Fields.Set("action", "delete-offsets")
+		q.Confirm.Fields.Set("offsets-of", topic)
+		q.Confirm.Button = "Delete the offsets"
 	}
-	return nil, notFound("Group %s has no committed offsets for this topic.", safe(name))
+	return q.page("groups"), nil
 }
 
 // changeGroup resets a group's offsets, deletes its offsets for one topic, or deletes the group.
 func (s *Console) changeGroup(k *cluster, r *http.Request) (string, error) {
-	name := r.URL.Query().Get("id")
-	if r.PostFormValue("action") == "delete" {
-		return "/groups?done=group", k.DeleteGroup(r.Context(), name)
+	name, action := r.URL.Query().Get("id"), r.PostFormValue("action")
+	if action == "delete" && !r.PostForm.Has(shownField) { // a script's denial names the deletion
+		return k.deleteGroup(r, name)
 	}
-	group, _, err := k.FindGroup(r.Context(), name)
-	if err != nil {
+	group, err := k.findCommitted(r.Context(), name)
+	if isMissing(err) && r.PostForm.Has(shownField) {
+		return "", outdated("The group was deleted")
+	} else if err != nil {
 		return "", err
 	}
-	if r.PostFormValue("action") == "delete-offsets" {
-		group.ID = name // also if it is not listed: the broker says why
-		topic := r.PostFormValue("offsets-of")
-		if topic == "" {
-			return "", invalid("Choose the topic whose offsets to delete.")
-		}
-		_, err := k.DeleteTopicOffsets(r.Context(), group, topic, false)
-		if err != nil && !client.IsDenied(err) {
-			err = invalid("Cannot delete the offsets for topic %s. %s", safe(topic), sentence(cause(err).Error()))
-		}
-		return "/group?done=offsets&id=" + url.QueryEscape(name), err
+	if action != "delete" && action != "delete-offsets" {
+		return k.resetGroup(r, group)
 	}
-	offsets, err := k.previewedOffsets(r.Context(), r.PostForm["offset"])
+	topic := r.PostFormValue("offsets-of")
+	if err := checkUnchanged(r, stateOf(group.offsetsOf(topic)), commitsChanged); err != nil {
+		return "", err
+	}
+	if action == "delete" {
+		return k.deleteGroup(r, name)
+	}
+	if topic == "" {
+		return "", invalid("Choose the topic whose offsets to delete.")
+	}
+	_, err = k.DeleteTopicOffsets(r.Context(), group.Group, topic, false)
+	if err != nil && !client.IsDenied(err) && !isUnanswered(err) {
+		err = invalid("Cannot delete the offsets for topic %s. %s", safe(topic), sentence(problemOf(err)))
+	}
+	return "/group?done=offsets&id=" + url.QueryEscape(name), err
+}
+
+func (c *cluster) deleteGroup(r *http.Request, name string) (string, error) {
+	err := c.DeleteGroup(r.Context(), name)
+	if client.Is(err, protocol.NonEmptyGroup) {
+		err = invalid("The group has active members, so it was not deleted. Stop them first.")
+	}
+	return "/groups?done=group", err
+}
+
+func (c *cluster) resetGroup(r *http.Request, group *committedGroup) (string, error) {
+	ctx := r.Context()
+	offsets, err := c.previewedOffsets(ctx, r.PostForm["offset"])
 	if err != nil {
 		return "", err
 	}
 	if len(offsets) == 0 { // the form was sent without the page that shows the changes
-		changes, err := k.planOffsets(r.Context(), group, r.PostForm)
+		changes, err := c.planOffsets(ctx, group, r.PostForm)
 		if err != nil {
 			return "", err
 		}
-		for _, c := range changes {
-			offsets[c.TopicPartition] = c.After
+		offsets = newOffsets(changes)
+	}
+	errActive := invalid("The group has active members, so nothing was changed. Stop them first: they would " +
+		"overwrite the offsets.")
+	if isActive(group.Group) { // their commits would only be reported as a change
+		return "", errActive
+	}
+	state, err := c.resetState(ctx, group, offsets)
+	if err != nil {
+		return "", err
+	}
+	if err := checkUnchanged(r, state, commitsChanged+", or a topic was recreated,"); err != nil {
+		return "", err
+	}
+	needed := countDifferent(offsets, group.offsets)
+	err = c.ResetOffsets(ctx, client.Group{ID: group.ID, Type: group.Type}, offsets)
+	if client.Is(err, protocol.UnknownMemberID) || client.Is(err, protocol.NonEmptyGroup) {
+		return "", errActive
+	}
+	if err != nil { // each partition is committed or rejected by itself
+		if now, unknown := c.OffsetsOf(ctx, group.Group); unknown == nil {
+			err = failedPartly(r, max(0, needed-countDifferent(offsets, now)), needed, "offsets were reset", err)
 		}
 	}
-	err = k.ResetOffsets(r.Context(), client.Group{ID: name, Type: group.Type}, offsets)
-	if client.Is(err, protocol.UnknownMemberID) || client.Is(err, protocol.NonEmptyGroup) {
-		err = invalid("The group has active members. Stop them first: they would overwrite the offsets.")
+	return "/group?done=" + doneUnless(needed == 0, "reset") + "&id=" + url.QueryEscape(group.ID), err
+}
+
+// countDifferent returns the number of wanted offsets that are not committed.
+func countDifferent(wanted, committed map[client.TopicPartition]int64) (n int) {
+	for p, offset := range wanted {
+		old, ok := committed[p]
+		n += flag(!ok || old != offset)
 	}
-	return "/group?done=reset&id=" + url.QueryEscape(name), err
+	return n
 }
 
 // previewedOffsets reads fields as offsetChange.Field writes them. It checks all of them against the
@@ -194,26 +281,26 @@ func (c *connection) previewedOffsets(ctx context.Context, fields []string) (map
 }
 
 // planOffsets returns the changes that a form asks for: in one partition, or in all partitions of
-// one or all topics that the group has read. In a partition without a committed offset, the next
+// one topic or of all that the group has read. In a partition without a committed offset, the next
 // consumer would begin at its own default, which can be the first record.
-func (c *cluster) planOffsets(ctx context.Context, group client.Group, typed url.Values) ([]offsetChange, error) {
-	committed, err := c.OffsetsOf(ctx, group)
-	if err != nil {
-		return nil, err
-	}
+func (c *cluster) planOffsets(ctx context.Context, group *committedGroup, typed url.Values) ([]offsetChange, error) {
 	var topics []string
-	for p := range committed {
-		if only := typed.Get("topic"); only == "" || only == p.Topic {
-			topics = append(topics, p.Topic)
+	if name := strings.TrimSpace(typed.Get("topic")); name != "" {
+		if _, err := c.topic(ctx, name); err != nil {
+			return nil, err
+		}
+		topics = []string{name}
+	} else {
+		for name := range client.ByTopic(client.SortedPartitions(group.offsets)) {
+			topics = append(topics, name)
 		}
 	}
-	slices.Sort(topics)
-	partitions, err := c.partitionsOf(ctx, slices.Compact(topics))
+	partitions, err := c.partitionsOf(ctx, topics)
 	if err != nil {
 		return nil, err
 	}
 	if len(partitions) == 0 {
-		return nil, invalid("The group has no committed offsets for this topic.")
+		return nil, invalid("The group has no committed offsets. Enter the topic that it consumes.")
 	}
 	if partitions, err = selectPartition(partitions, typed.Get("partition")); err != nil {
 		return nil, err
@@ -222,7 +309,7 @@ func (c *cluster) planOffsets(ctx context.Context, group client.Group, typed url
 	if err != nil {
 		return nil, err
 	}
-	plan, err := peek.PlanReset(ctx, c.Client, partitions, committed, to, 0)
+	plan, err := peek.PlanReset(ctx, c.Client, partitions, group.offsets, to, 0)
 	changes := make([]offsetChange, len(plan))
 	for i := range plan {
 		changes[i] = offsetChange(plan[i])
@@ -282,7 +369,7 @@ func parseTarget(typed url.Values, explicit string) (to peek.ResetTarget, err er
 	case "time":
 		now := time.Now()
 		if to.Since, err = parseTime(text, typed.Get("zone"), now); err != nil {
-			return to, err
+			return to, invalid("Enter a time in “Offset or time”: %s.", timeExamples)
 		}
 		if err := client.CheckTimeLimit(to.Since, now); err != nil {
 			return to, invalid("%v. Enter an earlier date and time. %s", err, explicit)

@@ -21,7 +21,7 @@ func TestOffsetsOfOnePartitionOrTopic(t *testing.T) {
 		t.Fatal(err)
 	}
 	const preview = "/group/offsets?id=g&to=offset&at=3+000&partition="
-	s.contains(s.get(preview+"1&topic=orders", 200), "will skip 1 record.")
+	s.contains(s.get(preview+"1&topic=orders", 200), "will skip up to 1 record.")
 	s.contains(s.get(preview+"1", 422), "Choose the topic of partition 1.")
 	s.contains(s.get(preview+"2&topic=orders", 422), "Topic orders has no partition 2.")
 	s.contains(s.get(preview+"x&topic=orders", 422), "x is not a partition number.")

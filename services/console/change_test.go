@@ -68,7 +68,7 @@ func TestChangeTopics(t *testing.T) {
 	s.contains(s.post("/topics/a/produce", 422, "value", "v", "headers", "x"), "Put : or = between the name and the value")
 	s.lacks(s.source("/topics/a", 200), "<script>alert")
 
-	s.contains(s.get("/topics/a/delete", 200), "Delete a with 2 records?")
+	s.contains(s.get("/topics/a/delete", 200), "Delete a with up to 2 records?")
 	s.contains(s.source("/create?like=a", 200), `name="partitions" type="number" min="1" value="3"`, "retention.ms=5000</textarea>")
 	s.get("/create?like=b", 404)
 	s.contains(s.post("/topics/a/delete", 200), "The topic was deleted.", "No topics yet")
@@ -104,9 +104,9 @@ func TestDeleteRecords(t *testing.T) {
 	for i := range 10 {
 		s.produce(&kgo.Record{Topic: "a", Partition: int32(i % 2), Value: fmt.Appendf(nil, "r%d", i), Timestamp: timeAt(i)})
 	}
-	s.contains(s.get("/topics/a/empty?to=end", 200), "This deletes 10 records.", "0 0 5 5", "1 0 5 5")
-	s.contains(s.get("/topics/a/empty?to=offset&at=2&partition=1", 200), "This deletes 2 records.", "1 0 2 2")
-	s.contains(s.get("/topics/a/empty?to=time&at=2023-11-14T22:13:24Z", 200), "This deletes 4 records.")
+	s.contains(s.get("/topics/a/empty?to=end", 200), "This deletes up to 10 records.", "0 0 5 5", "1 0 5 5")
+	s.contains(s.get("/topics/a/empty?to=offset&at=2&partition=1", 200), "This deletes up to 2 records.", "1 0 2 2")
+	s.contains(s.get("/topics/a/empty?to=time&at=2023-11-14T22:13:24Z", 200), "This deletes up to 4 records.")
 	s.contains(s.get("/topics/a/empty?to=time&at=noon", 422), "Enter a time")
 	s.contains(s.get("/topics/a/empty?to=time&at=2200-01-01", 422), "is in the future", "choose “all records”")
 	s.contains(s.get("/topics/a/empty?to=time&at=1969-12-31T23:59:59.999Z", 200), "No records match.")
@@ -144,7 +144,7 @@ func TestChangeGroups(t *testing.T) {
 	s.contains(s.post("/group?id=g", 422, "to", "time", "at", "2200-01-01"), "Lag 4", "is in the future")
 	s.contains(s.post("/group?id=g", 422, "offset", "a/0/6"), "Lag 4", "nothing was changed")
 	s.contains(s.post("/group?id=g", 422), "Choose earliest, latest, a time or an offset")
-	s.contains(s.post("/group?id=g", 422, "to", "end", "topic", "b"), "no committed offsets for this topic")
+	s.contains(s.post("/group?id=g", 422, "to", "end", "topic", "b"), "Topic b does not exist.")
 	s.contains(s.post("/group?id=g", 200, "action", "delete"), "The group was deleted.", "No groups yet")
 }
 
@@ -160,10 +160,11 @@ func TestPreviewOffsets(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s.contains(s.get("/group/offsets?id=g&to=start", 200), "The group will read 3 records again.",
-		"a 0 none 0 is set for the first time", "a 1 3 0 reads 3 records again", "a 2 none 0")
+	s.contains(s.get("/group/offsets?id=g&to=start", 200), "The group will read up to 3 records again.",
+		"a 0 none 0 is set for the first time", "a 1 3 0 reads up to 3 records again", "a 2 none 0")
 	s.contains(s.get("/group?id=g", 200), "Lag at least 1 ") // nothing has changed yet
-	s.contains(s.get("/group/offsets?id=g&to=end", 200), "The group will skip 1 record.", "a 1 3 4 skips 1 record")
+	s.contains(s.get("/group/offsets?id=g&to=end", 200), "The group will skip up to 9 records.",
+		"a 0 none 4 skips up to 4 records", "a 1 3 4 skips up to 1 record")
 	s.contains(s.get("/group/offsets?id=g&to=time&at=noon", 422), "Enter a time", "Preview")
 	s.get("/group/offsets?id=other&to=end", 404)
 	s.contains(s.post("/group?id=g", 422, "offset", "a/x/1"), "a/x/1 is not")

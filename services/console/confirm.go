@@ -1,20 +1,24 @@
 package console
 
 import (
+	"crypto/sha256"
+	"encoding/hex"
+	"fmt"
 	"net/http"
 	"net/url"
 	"strings"
 )
 
-// confirmation is the last step of every action that deletes something or carries out a plan. The
-// template "confirm" draws it. The invariants, which need no JavaScript:
+// confirmation is the last step of every change that can lose data or carries out a plan. Other changes have
+// none. The template "confirm" draws it. The invariants, which need no JavaScript:
 //
 //  1. A page with a confirmation has no field that the confirmation ignores. The user selects on one
 //     page, and confirms on the next. TestConfirmationsStandAlone checks all templates for this.
 //  2. A page with a selection form never opens with a plan.
 //  3. Fields has the result of the selection, such as offsets, and not its terms, such as "all
-//     records". So nothing that appears later becomes part of the action. If the result cannot be
-//     sent, as when a name can come to mean another topic, see checkUnchanged.
+//     records". So nothing that appears later becomes part of the action.
+//  4. Fields has shownField, which identifies all that the plan relies on. If that has changed, the
+//     confirmation is rejected: see checkUnchanged. New records are never part of it.
 type confirmation struct {
 	Action  string     // where the form is sent; "" for the address of the page
 	Fields  url.Values // what the page shows, as hidden fields
@@ -52,17 +56,30 @@ func editAddress(r *http.Request) string {
 // shownField identifies the state of the object that a confirmation has shown.
 const shownField = "shown"
 
+// stateOf returns a value for shownField. The parts must not contain pointers.
+func stateOf(parts ...any) string {
+	h := sha256.New()
+	for _, part := range parts {
+		_, _ = fmt.Fprintf(h, "%#v\n", part) // a hash accepts everything
+	}
+	return hex.EncodeToString(h.Sum(nil)[:16])
+}
+
 // hasChanged reports whether a request's page has shown another state than now. Scripts send none.
 func hasChanged(r *http.Request, now string) bool {
 	return r.PostForm.Has(shownField) && r.PostFormValue(shownField) != now
 }
 
-// checkUnchanged returns the error for a deletion whose object has changed. what says how.
+// checkUnchanged returns the error for a confirmation whose object has changed. what says how.
 func checkUnchanged(r *http.Request, now, what string) error {
 	if hasChanged(r, now) {
-		return invalid("%s after the page was shown, so nothing was deleted. Review the page, and confirm again.", what)
+		return outdated(what)
 	}
 	return nil
+}
+
+func outdated(what string) error {
+	return invalid("%s after the page was shown, so nothing was changed. Review the current state, and try again.", what)
 }
 
 // joinFields returns the Field of each row as one value, because the number of a form's fields is limited.

@@ -113,7 +113,7 @@ func TestDeletionKeepsRecreatedTopic(t *testing.T) {
 	s.create("a", 1)
 	s.produce(&kgo.Record{Topic: "a", Value: []byte("old")})
 	empty, remove := s.open("/topics/a/empty?to=end"), s.open("/topics/a/delete")
-	s.contains(remove(200), "The topic was deleted.")
+	s.contains(s.open("/topics/a/delete")(200), "The topic was deleted.")
 	s.create("a", 1)
 	s.post("/topics/a/produce", 200, "value", "recreated")
 	s.contains(empty(422), "Topic a was recreated")
@@ -189,7 +189,7 @@ func TestDeletionKeepsLaterVersions(t *testing.T) {
 	s.register("orders-value", remote.Schema{Text: orderV1})
 	confirm := s.open("/subject/delete?name=orders-value")
 	s.register("orders-value", remote.Schema{Text: orderV3})
-	s.contains(confirm(422), "nothing was deleted", "its 2 versions")
+	s.contains(confirm(422), "nothing was changed", "its 2 versions")
 	s.contains(s.open("/subject/delete?name=orders-value")(200), "The versions were deleted.")
 }
 
@@ -208,6 +208,8 @@ func TestWarningOfSchemaLoss(t *testing.T) {
 	s.register("orders-value", remote.Schema{Text: orderV1})
 	s.create("orders", 1)
 	s.produce(&kgo.Record{Topic: "orders", Key: []byte(`{"id":1}`)})
+	s.post("/topics/_schemas/settings", 200, "name", "retention.ms", "value", "-1")
+	s.post("/topics/_schemas/settings", 200, "name", "cleanup.policy", "value", "compact,delete")
 	for _, action := range []string{"/delete", "/empty?to=end"} {
 		s.contains(s.get("/topics/_schemas"+action, 200), "schema registry", "can no longer be decoded", "Cancel Delete")
 		s.lacks(s.get("/topics/orders"+action, 200), "schema registry")

@@ -90,6 +90,7 @@ type Console struct {
 	followed *userLimit // pages that show new records live
 	traced   *userLimit
 	redriven *userLimit
+	sent     sentForms
 
 	public *url.URL          // Config.URL
 	root   string            // how links begin: the prefix, then /clusters/ and the cluster's name if it has one
@@ -199,6 +200,7 @@ type page struct {
 	Notice   string       // what was done before
 	Further  string       // the address at which a search goes on by itself, or ""
 	Offline  *offlineNote // for a page that does not refresh itself
+	Withheld string       // see cluster.withheld
 	Data     any
 }
 
@@ -212,6 +214,11 @@ func (f *failure) Error() string { return f.text }
 
 func notFound(format string, a ...any) error {
 	return &failure{http.StatusNotFound, fmt.Sprintf(format, a...)}
+}
+
+func isMissing(err error) bool {
+	f, ok := errors.AsType[*failure](err)
+	return ok && f.status == http.StatusNotFound
 }
 
 func invalid(format string, a ...any) error {
@@ -272,6 +279,7 @@ func (s *Console) page(pattern string, show func(*cluster, *http.Request) (*page
 			if p.Notice != "" && p.Template == "error" {
 				p.Template = "unshown" // the action itself has worked
 			}
+			p.Withheld = k.withheld(r, p)
 			return s.draw(k, p)
 		}
 		if !refreshes(r) {
@@ -292,12 +300,9 @@ func failed(err error) *page {
 	if errors.As(err, &f) {
 		return &page{Template: "error", Title: http.StatusText(f.status), Status: f.status, Data: safeText(f.text)}
 	}
-	text := safeText(cause(err).Error())
+	text := problemOf(err)
 	if httpmemory.IsRefusal(err) {
 		return &page{Template: "error", Title: "The server is busy", Status: httpmemory.Status(err), Data: text}
-	}
-	if errors.Is(err, context.DeadlineExceeded) {
-		text = fmt.Sprintf("No broker responded within %s.", patience)
 	}
 	return &page{Template: "error", Title: "The cluster did not respond", Status: http.StatusBadGateway, Data: text}
 }
@@ -349,9 +354,9 @@ func (s *Console) draw(k *cluster, p *page) answer {
 		return answer{status: http.StatusInternalServerError,
 			body: []byte("The page cannot be shown. The log has the reason.")}
 	}
-	a := answer{status: cmp.Or(p.Status, http.StatusOK), body: out.Bytes()}
+	a := answer{status: cmp.Or(p.Status, http.StatusOK), body: addOnceFields(out.Bytes())}
 	if s.linker != nil {
-		a.body = []byte(s.linker.Replace(out.String()))
+		a.body = []byte(s.linker.Replace(string(a.body)))
 	}
 	return a
 }

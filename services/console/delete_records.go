@@ -4,9 +4,13 @@ import (
 	"context"
 	"net/http"
 	"net/url"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kadm"
 
 	"weir/client"
 	"weir/client/peek"
+	"weir/config"
 	"weir/protocol"
 )
 
@@ -32,7 +36,8 @@ type emptyPage struct {
 	Numbers   []int32 // of all partitions
 	Rows      []deletion
 	Records   int64
-	IsPlanned bool // the query has a selection
+	IsPlanned bool   // the query has a selection
+	Kept      string // why brokers delete no records of the topic, or ""
 	Confirm   confirmation
 }
 
@@ -48,11 +53,15 @@ func showDeletions(k *cluster, r *http.Request, f form) (*page, error) {
 	shown := &page{Template: "empty", Title: "Delete records of " + t.Topic, Section: "topics", Data: p}
 	p.IsPlanned = typed.Get("to")+typed.Get("at") != "" && !typed.Has(editField)
 	partitions, err := choosePartition(t.Topic, p.Numbers, typed.Get("partition"))
+	if p.Kept = k.whyKept(r.Context(), t); p.Kept != "" {
+		shown.Status = http.StatusUnprocessableEntity
+		return shown, nil
+	}
 	if err == nil && p.IsPlanned {
 		p.Rows, err = k.planDeletions(r.Context(), partitions, typed)
 	}
 	if err != nil {
-		p.Problem = safeText(cause(err).Error())
+		p.Problem = problemOf(err)
 		shown.Status = http.StatusUnprocessableEntity
 	}
 	if len(p.Rows) == 0 {
@@ -65,6 +74,30 @@ func showDeletions(k *cluster, r *http.Request, f form) (*page, error) {
 	p.Confirm = confirmation{Fields: url.Values{"offset": joinFields(p.Rows), shownField: {t.ID.String()}},
 		Button: "Delete the records", Danger: true, Cancel: editAddress(r), Warning: k.lossWarning(r.Context(), t.Topic)}
 	return shown, nil
+}
+
+// whyKept says why brokers would reject the deletion of a topic's records, as far as the user may know it.
+func (c *cluster) whyKept(ctx context.Context, t kadm.TopicDetail) string {
+	if t.IsInternal {
+		return "Records of topic " + t.Topic + " cannot be deleted, because it is internal."
+	}
+	configs, _ := c.readSettings(ctx, client.TopicResource, t.Topic) // the deletion itself does not need them
+	value := func(name string) string {
+		if i := slices.IndexFunc(configs, func(s setting) bool { return s.Name == name }); i >= 0 {
+			return configs[i].Value
+		}
+		return ""
+	}
+	switch {
+	case value(config.FollowState) != "":
+		return "Records of topic " + t.Topic + " cannot be deleted while it follows another cluster."
+	case value("cleanup.policy") == "compact":
+		return "Kafka does not delete the oldest records of topic " + t.Topic + ", because its cleanup.policy is " +
+			"compact. First set retention.ms and retention.bytes to -1, or retention will delete old keys in all " +
+			"partitions. Then set the policy to compact,delete and delete the records. Afterwards, set the " +
+			"policy back to compact before you restore the retention."
+	}
+	return ""
 }
 
 // choosePartition returns a topic's partition with a typed number, or all of them without one.
@@ -123,24 +156,27 @@ func deleteRecords(k *cluster, r *http.Request) (string, error) {
 	if len(before) == 0 {
 		return "", invalid("There are no records to delete.")
 	}
-	done, err := k.DeleteRecords(r.Context(), client.SortedPartitions(before), before)
+	const earliestOffset = -2
+	partitions := client.SortedPartitions(before)
+	starts, err := k.ListOffsets(r.Context(), partitions, earliestOffset)
 	if err != nil {
 		return "", err
 	}
-	for _, p := range client.SortedPartitions(done) {
-		err := done[p].Err
-		if client.Is(err, protocol.PolicyViolation) {
-			if k.PolicyOf(r.Context(), p.Topic).Follows {
-				return "", invalid("Records of topic %s cannot be deleted while it follows another cluster.", p.Topic)
-			}
-			return "", invalid("Kafka does not delete the oldest records of topic %s, because its cleanup.policy is "+
-				"compact. First set retention.ms and retention.bytes to -1, or retention will delete old keys in all "+
-				"partitions. Then set the policy to compact,delete and delete the records. Afterwards, set the "+
-				"policy back to compact before you restore the retention.", p.Topic)
-		}
-		if err != nil {
-			return "", err
-		}
+	results, err := k.DeleteRecords(r.Context(), partitions, before)
+	if err != nil {
+		return "", err
 	}
-	return "/topics/" + r.PathValue("topic") + "/partitions?done=emptied", nil
+	trimmed, errs := 0, map[client.TopicPartition]error{}
+	for p, result := range results {
+		errs[p] = result.Err
+		trimmed += flag(result.Err == nil && (starts[p].Err != nil || starts[p].Offset < before[p]))
+	}
+	rejected, err := firstFailure(errs, protocol.None)
+	if client.Is(err, protocol.PolicyViolation) { // it has no message
+		err = invalid("The brokers do not delete records of a topic that is only compacted, or follows another cluster.")
+	}
+	if err != nil {
+		return "", failedPartly(r, trimmed, trimmed+rejected, "partitions have lost their records", err)
+	}
+	return "/topics/" + r.PathValue("topic") + "/partitions?done=" + doneUnless(trimmed == 0, "emptied"), nil
 }

@@ -1,6 +1,7 @@
 package console
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"mime"
@@ -8,7 +9,6 @@ import (
 	"net/url"
 	"strings"
 
-	"weir/client"
 	"weir/internal/net/httpmemory"
 	"weir/internal/report/partitioner"
 )
@@ -50,6 +50,29 @@ var notices = map[string]string{
 	"fits-librdkafka": "Most keys fit librdkafka's partitioner.", "fits-sarama": "Most keys fit sarama's partitioner.",
 	"produced-librdkafka": "The record was produced. " + describePartitioner(partitioner.Librdkafka),
 	"produced-sarama":     "The record was produced. " + describePartitioner(partitioner.Sarama),
+
+	"twice":    "The form was sent twice, and carried out only once.",
+	"led":      "The new preferred leaders that are in sync were elected.",
+	"unled":    "Some partitions keep their leader for now. When the copies are complete, elect the preferred leaders.",
+	"too-late": "Other reassignments had already ended, and were not undone.",
+	"shadowed": "This broker keeps its own value, which takes precedence.",
+
+	"set-same":        "Nothing was changed: the config already had this value.",
+	"unset-same":      "Nothing was changed: the config had no value of its own to reset.",
+	"unset-shared":    "Nothing was changed: the value is set for all brokers. To reset it, choose “all brokers”.",
+	"unset-own":       "Nothing was changed: the value is set only for this broker. To reset it, choose “this broker”.",
+	"quota-same":      "Nothing was changed: the quota already had this limit.",
+	"unquota-same":    "Nothing was removed: the quota did not exist.",
+	"acl-same":        "Nothing was added: the ACL already existed.",
+	"unacl-same":      "Nothing was deleted: the ACL did not exist.",
+	"kept-same":       "Nothing was cancelled: the broker was not being removed.",
+	"unlimited-same":  "No broker had a replication throttle.",
+	"cancelled-same":  "Nothing was cancelled: the reassignments had already ended.",
+	"elected-same":    "Nothing was changed: no partition needed an election.",
+	"emptied-same":    "Nothing was deleted: the records were already gone.",
+	"reset-same":      "Nothing was changed: the group already had these offsets.",
+	"registered-same": "Nothing was registered: the version below already has this schema.",
+	"level-same":      "Nothing was changed: the subject already had this compatibility level.",
 }
 
 // noticeFor joins the notices of an action. The first is its result, and the others are remarks.
@@ -62,32 +85,39 @@ func noticeFor(done []string) (text string) {
 
 // form registers a page with a form. do carries out what was typed, and returns the address of the
 // page that shows the result. Without an address, and after an error, the form appears again with
-// what was typed.
+// what was typed. A form that is sent twice is carried out once: see sentForms.
 func (s *Console) form(
 	path string, show func(*cluster, *http.Request, form) (*page, error),
 	do func(*cluster, *http.Request) (string, error),
 ) {
 	s.page("GET "+path, func(k *cluster, r *http.Request) (*page, error) { return show(k, r, form{}) })
 	s.serve("POST "+path, func(k *cluster, w http.ResponseWriter, r *http.Request) {
-		next, err := do(k, r)
-		err = namePermission(r, err)
+		next, err := s.sent.once(k.caller.ID, r, func(r *http.Request) (string, error) {
+			next, err := do(k, r)
+			return next, explainChange(r, err)
+		})
 		if next != "" && err == nil {
 			s.redirect(w, r, next)
 			return
 		}
 		typed := form{Values: r.PostForm}
 		if err != nil {
-			typed.Problem = safeText(client.ExplainNumber(cause(err).Error()))
+			typed.Problem = problemOf(err)
 		}
 		if omitLong(r) {
 			typed.Problem = strings.TrimSpace(typed.Problem + " Your input is too long to be shown again.")
 		}
+		// The change may have used up the request's time.
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(r.Context()), patience)
+		defer cancel()
+		r = r.WithContext(ctx)
 		p, broken := show(k, r, typed)
 		if broken != nil {
 			p = failed(errors.Join(err, broken))
 		} else if err != nil {
 			p.Status = http.StatusUnprocessableEntity
 		}
+		p.Withheld = k.withheld(r, p)
 		s.render(w, k, p)
 	})
 }

@@ -12,6 +12,7 @@ import (
 type groupSettingsPage struct {
 	Name  string
 	Table settingsTable
+	lacks func(kmsg.ACLOperation) bool
 }
 
 // groupsWithSettings are the types of groups that have settings. Clients decide everything in
@@ -37,11 +38,14 @@ func showGroupSettings(k *cluster, r *http.Request, f form) (*page, error) {
 	if name == "" {
 		return nil, notFound("Page not found.")
 	}
-	group, _, err := k.FindGroup(r.Context(), name)
+	group, exists, err := k.FindGroup(r.Context(), name)
 	if err != nil {
 		return nil, err
 	}
-	p := &groupSettingsPage{Name: name}
+	p := &groupSettingsPage{Name: name, lacks: func(kmsg.ACLOperation) bool { return false }}
+	if exists { // brokers report the permissions of no other group
+		p.lacks = k.lacksOnGroup(r.Context(), group)
+	}
 	if p.Table, err = k.listSettings(r, f, kmsg.ConfigResourceTypeGroupConfig, name); err != nil {
 		return nil, err
 	}
@@ -52,6 +56,6 @@ func showGroupSettings(k *cluster, r *http.Request, f form) (*page, error) {
 
 func changeGroupSetting(k *cluster, r *http.Request) (string, error) {
 	name := r.URL.Query().Get("id")
-	return "/group/settings?done=set&id=" + url.QueryEscape(name),
-		k.changeSetting(r, kmsg.ConfigResourceTypeGroupConfig, name)
+	done, err := k.changeSetting(r, typedChange(r, kmsg.ConfigResourceTypeGroupConfig, name), name)
+	return "/group/settings?" + url.Values{"done": done, "id": {name}}.Encode(), err
 }

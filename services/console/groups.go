@@ -7,6 +7,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"weir/client"
 	"weir/client/peek"
 	"weir/internal/report/findings"
@@ -24,7 +26,9 @@ type lagView struct {
 func viewLag(l *client.GroupLag) lagView {
 	v := lagView{Lag: l.Sum(), IsExact: l.IsExact(), AtMost: l.AtMost()}
 	if l.Err != nil {
-		v.Unknown = safeText(cause(l.Err).Error())
+		v.Unknown = problemOf(l.Err)
+	} else if v.IsExact && len(l.Partitions)+len(l.Members) == 0 {
+		v.IsExact, v.Unknown = false, "The group has no committed offsets and no members, so its topics are unknown."
 	} else if !v.IsExact {
 		v.Unknown = sentence(l.Doubt())
 	}
@@ -172,7 +176,11 @@ type groupPage struct {
 	Findings          findingsView
 
 	PartitionHeadings, MemberHeadings []heading
+
+	lacks func(kmsg.ACLOperation) bool
 }
+
+func isActive(g client.Group) bool { return !slices.Contains([]string{"", "Empty", "Dead"}, g.State) }
 
 func (s *Console) group(k *cluster, r *http.Request, f form) (*page, error) {
 	name := r.URL.Query().Get("id")
@@ -197,8 +205,9 @@ func (s *Console) group(k *cluster, r *http.Request, f form) (*page, error) {
 		return nil, lag.Err
 	}
 	p := &groupPage{form: f, Name: name, State: group.State, Topics: lag.Topics(), lagView: viewLag(lag)}
-	p.Settings = hasSettings(group.Type) && k.linksGroupConfigs(r.Context(), group)
-	p.Active = !slices.Contains([]string{"", "Empty", "Dead"}, group.State)
+	p.lacks = k.lacksOnGroup(r.Context(), group)
+	p.Settings = hasSettings(group.Type) && !p.lacks(kmsg.ACLOperationDescribeConfigs)
+	p.Active = isActive(group)
 	if p.OldestUnread, err = peek.FindOldestUnread(r.Context(), k.Client, lag); err != nil {
 		p.AgeUnknown = safeText(err.Error())
 	}

@@ -20,7 +20,7 @@ func (c *cluster) limitMoves(r *http.Request, replicas map[client.TopicPartition
 	if typed == "" {
 		return nil
 	}
-	rate, err := strconv.ParseInt(config.ParseAmount("limit.bytes", typed), 10, 64)
+	rate, err := strconv.ParseInt(config.ParseAmount("limit.bytes", withoutSuffix(typed, "per second")), 10, 64)
 	if err != nil || rate <= 0 {
 		return invalid("Enter the replication throttle in bytes per second, such as 10MB.")
 	}

@@ -12,10 +12,13 @@ import (
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/client"
 	"weir/client/rebalance"
 	"weir/internal/report/balance"
+	"weir/internal/report/permits"
+	"weir/protocol"
 )
 
 // placement says on which brokers the replicas of a partition are, the preferred leader first, and
@@ -48,6 +51,7 @@ type planPage struct {
 	Rows     []placement // the first moves
 	Moves    int
 	Size     int64 // bytes to copy
+	Later    int   // partitions whose new leader needs a copy, and then an election
 	Stay     int   // partitions that need more brokers than run
 	Stuck    []rebalance.Stuck
 	Warnings []string
@@ -84,7 +88,7 @@ func showPlan(k *cluster, r *http.Request, f form) (*page, error) {
 	moves, err := p.plan(r.Context(), k, layout)
 	if err != nil {
 		if p.Problem == "" { // or the reason why the move has failed, which matters more
-			p.Problem = err.Error()
+			p.Problem = problemOf(err)
 		}
 		shown.Status = http.StatusUnprocessableEntity
 	}
@@ -93,9 +97,11 @@ func showPlan(k *cluster, r *http.Request, f form) (*page, error) {
 	if len(moves) > 0 && len(p.Values) > 0 && !p.Values.Has(editField) {
 		all = placementsOf(moves)
 		shown.Template = "move-plan"
-		p.Confirm = confirmation{Fields: url.Values{"move": joinFields(all)}, Button: "Reassign the partitions",
+		_, p.Later = findElections(layout, moves)
+		p.Confirm = confirmation{
+			Fields: url.Values{"move": joinFields(all), shownField: {k.moveState(r.Context(), layout, moves)}},
 			Option: &option{"Replication throttle (bytes per second and broker)", "limit", f.Value("limit"), "such as 10MB"},
-			Cancel: editAddress(r)}
+			Button: "Reassign the partitions", Cancel: editAddress(r)}
 		if !p.IsChoice {
 			p.Confirm.Fields.Set("balance", "1")
 		}
@@ -111,8 +117,7 @@ func showPlan(k *cluster, r *http.Request, f form) (*page, error) {
 
 func placementsOf(moves []balance.Move) (all []placement) {
 	for _, m := range moves {
-		all = append(all, placement{client.TopicPartition{Topic: m.Topic, Partition: m.Partition}, m.From, m.To,
-			m.Size * int64(len(m.Adding())), m.Dirs})
+		all = append(all, placement{partitionOf(m), m.From, m.To, m.Size * int64(len(m.Adding())), m.Dirs})
 	}
 	return all
 }
@@ -122,6 +127,9 @@ func placementsOf(moves []balance.Move) (all []placement) {
 func (p *planPage) plan(ctx context.Context, k *cluster, layout *rebalance.Layout) ([]balance.Move, error) {
 	p.Single = p.Value("partition") != ""
 	chosen := p.chooseBrokers(layout)
+	if len(chosen) == 0 {
+		return nil, invalid("Choose at least one target broker.")
+	}
 	partitions, replicas, err := choosePartitions(layout.Metadata, p.Values)
 	if err != nil {
 		return nil, err
@@ -173,7 +181,8 @@ func (p *planPage) plan(ctx context.Context, k *cluster, layout *rebalance.Layou
 	return plan.Moves, nil
 }
 
-// chooseBrokers returns the brokers in service that a form names, all if it names none.
+// chooseBrokers returns the brokers in service that a form names, all if it lacks the field. The selection
+// form always sends an empty value, so that unticking every broker chooses none.
 func (p *planPage) chooseBrokers(layout *rebalance.Layout) (chosen []int32) {
 	wanted, running := p.Values["broker"], layout.Metadata.Brokers.NodeIDs()
 	for _, b := range layout.Brokers {
@@ -256,15 +265,59 @@ func checkBrokers(all []kadm.PartitionDetail, replicas, brokers int) error {
 	return nil
 }
 
+func partitionOf(m balance.Move) client.TopicPartition {
+	return client.TopicPartition{Topic: m.Topic, Partition: m.Partition}
+}
+
+// moveState identifies what moves rely on: the IDs of their topics, the replicas, and min.insync.replicas where
+// the replication factor changes.
+func (c *cluster) moveState(ctx context.Context, layout *rebalance.Layout, moves []balance.Move) string {
+	var state []any
+	resized := map[string]bool{}
+	ctx = permits.With(ctx, c.lacks)
+	for _, m := range moves {
+		replicas := layout.Target(partitionOf(m))
+		state = append(state, layout.Metadata.Topics[m.Topic].ID, replicas)
+		if len(replicas) != len(m.To) && !permits.LacksOnTopic(ctx, kmsg.ACLOperationDescribeConfigs, m.Topic) {
+			resized[m.Topic] = true
+		}
+	}
+	for d := range c.DescribeEach(ctx, client.TopicResource, slices.Sorted(maps.Keys(resized))) {
+		for _, e := range d.Entries {
+			if e.Name == "min.insync.replicas" {
+				state = append(state, e.Text())
+			}
+		}
+	}
+	return stateOf(state...)
+}
+
+// findElections finds the moves that give a partition another preferred leader, but keep its leader as a replica. A
+// reassignment elects no leader then. now has those whose preferred leader is in sync, and later counts the others.
+func findElections(layout *rebalance.Layout, moves []balance.Move) (now []client.TopicPartition, later int) {
+	for _, m := range moves {
+		switch d := layout.Metadata.Topics[m.Topic].Partitions[m.Partition]; {
+		case d.Leader == m.To[0] || !slices.Contains(m.To, d.Leader):
+		case slices.Contains(d.ISR, m.To[0]):
+			now = append(now, partitionOf(m))
+		default:
+			later++
+		}
+	}
+	return now, later
+}
+
 // movePartitions begins to move partitions as showPlan has shown. A script can send all instead of the
 // moves, to start whatever the query's plan is now.
 func movePartitions(k *cluster, r *http.Request) (string, error) {
+	ctx := r.Context()
 	moves, err := parseMoves(r.PostForm["move"])
+	if err != nil {
+		return "", err
+	}
+	layout, err := rebalance.Read(permits.With(ctx, k.lacks), k.Client)
 	if err == nil && r.PostFormValue("all") != "" {
-		var layout *rebalance.Layout
-		if layout, err = rebalance.Read(r.Context(), k.Client); err == nil {
-			moves, err = (&planPage{form: form{Values: r.URL.Query()}}).plan(r.Context(), k, layout)
-		}
+		moves, err = (&planPage{form: form{Values: r.URL.Query()}}).plan(ctx, k, layout)
 	}
 	if err != nil {
 		return "", err
@@ -272,21 +325,38 @@ func movePartitions(k *cluster, r *http.Request) (string, error) {
 	if len(moves) == 0 {
 		return "", invalid("There are no partitions to move.")
 	}
+	const changed = "A topic's replicas or min.insync.replicas changed, or it was recreated,"
+	if err := checkUnchanged(r, k.moveState(ctx, layout, moves), changed); err != nil {
+		return "", err
+	}
 	replicas := map[client.TopicPartition][]int32{}
-	for _, m := range moves {
-		replicas[client.TopicPartition{Topic: m.Topic, Partition: m.Partition}] = m.To
+	for i, m := range moves {
+		replicas[partitionOf(m)] = m.To
+		moves[i].From = layout.Target(partitionOf(m)) // then the controller also checks the replication factor
 	}
 	if err := k.limitMoves(r, replicas); err != nil {
 		return "", err
 	}
-	failed, err := rebalance.Start(r.Context(), k.Client, moves, r.PostFormValue("balance") != "")
+	rejections, err := rebalance.Start(ctx, k.Client, moves, r.PostFormValue("balance") != "")
 	if err != nil {
 		return "", err
 	}
-	for _, p := range client.SortedPartitions(failed) {
-		return "", partitionError(p, failed[p])
+	if rejected, err := firstFailure(rejections, protocol.None); err != nil {
+		return "", failedPartly(r, len(moves)-rejected, len(moves), "partitions are being reassigned", err)
 	}
-	return "/brokers?done=moving", nil
+	done := []string{"moving"}
+	now, later := findElections(layout, moves)
+	if len(now) > 0 {
+		if _, err := k.electPreferred(r, now); err != nil {
+			later++ // the page of the brokers offers the election again, and then shows the error
+		} else {
+			done = append(done, "led")
+		}
+	}
+	if later > 0 {
+		done = append(done, "unled")
+	}
+	return "/brokers?" + url.Values{"done": done}.Encode(), nil
 }
 
 // parseMoves reads the values of placement.Field.

@@ -1,6 +1,8 @@
 package console
 
 import (
+	"cmp"
+	"context"
 	"maps"
 	"net/http"
 	"net/url"
@@ -22,6 +24,13 @@ var quotaKinds = []quotaKind{
 	{"request_percentage", "requests", "% of a thread's time"},
 	{"controller_mutation_rate", "controller mutations", "partitions per second"},
 	{"connection_creation_rate", "connection rate", "connections per second"},
+}
+
+func kindOfQuota(name string) quotaKind {
+	if i := slices.IndexFunc(quotaKinds, func(k quotaKind) bool { return k.Name == name }); i >= 0 {
+		return quotaKinds[i]
+	}
+	return quotaKind{name, name, ""}
 }
 
 // quotaRow is a quota of users, clients or addresses. A "*" stands for all that have no quota of
@@ -100,13 +109,7 @@ func showQuotas(k *cluster, r *http.Request, f form) (*page, error) {
 			}
 		}
 		for _, v := range quota.Values {
-			row.quotaKind = quotaKind{v.Key, v.Key, ""}
-			for _, kind := range quotaKinds {
-				if kind.Name == v.Key {
-					row.quotaKind = kind
-				}
-			}
-			row.Value = v.Value
+			row.quotaKind, row.Value = kindOfQuota(v.Key), v.Value
 			p.Rows = append(p.Rows, row)
 		}
 	}
@@ -149,12 +152,33 @@ func changeQuota(k *cluster, r *http.Request) (string, error) {
 		return "", invalid("Enter a user, a client ID or an IP address. The name * sets the default quota.")
 	}
 	limit := r.PostFormValue("limit")
+	before, isKnown := k.findQuota(r.Context(), entity, limit)
 	if r.PostFormValue("action") == "delete" {
-		return "/quotas?done=unquota", k.AlterQuotas(r.Context(), entity, nil, []string{limit})
+		return "/quotas?done=" + doneUnless(isKnown && before == 0, "unquota"),
+			k.AlterQuotas(r.Context(), entity, nil, []string{limit})
 	}
-	value, err := strconv.ParseFloat(config.ParseAmount(limit, strings.TrimSpace(r.PostFormValue("value"))), 64)
+	typed := withoutSuffix(r.PostFormValue("value"), kindOfQuota(limit).Unit, "per second", "%")
+	value, err := strconv.ParseFloat(config.ParseAmount(limit, typed), 64)
 	if err != nil || !(value > 0) {
 		return "", invalid("Enter a limit: a number such as 20, or 10MB for bytes.")
 	}
-	return "/quotas?done=quota", k.AlterQuotas(r.Context(), entity, map[string]float64{limit: value}, nil)
+	return "/quotas?done=" + doneUnless(before == value, "quota"),
+		k.AlterQuotas(r.Context(), entity, map[string]float64{limit: value}, nil)
+}
+
+// findQuota returns the value of a quota of exactly this entity, or 0 if it has none.
+func (c *cluster) findQuota(ctx context.Context, entity client.QuotaEntity, name string) (value float64, isKnown bool) {
+	var filters []client.QuotaFilter
+	for kind, name := range entity {
+		filters = append(filters, client.QuotaFilter{Type: kind, Name: cmp.Or(name, new(""))})
+	}
+	all, err := c.DescribeQuotas(ctx, filters)
+	for _, quotas := range all {
+		for _, q := range quotas.Values {
+			if q.Name == name {
+				return q.Value, true
+			}
+		}
+	}
+	return 0, err == nil
 }

@@ -12,7 +12,7 @@ var errReadOnly = &failure{http.StatusForbidden, "This console is read-only, bec
 // onlyChanges has the pages that are of no use without their form.
 var onlyChanges = map[string]bool{"create": true, "delete": true, "empty": true, "import": true, "move": true,
 	"offsets": true, "password": true, "produce": true, "redrive": true, "register": true, "remove": true,
-	"unregister": true, "empty-plan": true, "move-plan": true, "question": true}
+	"unregister": true, "empty-plan": true, "move-plan": true, "question": true, "retention": true}
 
 // changesCluster reports whether a request can change the cluster. Requests with the methods GET
 // and HEAD never do, and users must be able to log in and out. A live page posts its position.

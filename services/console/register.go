@@ -1,13 +1,16 @@
 package console
 
 import (
-	"crypto/sha256"
+	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
 	"strconv"
 	"strings"
 
+	"weir/internal/net/httpmemory"
+	"weir/schema"
 	"weir/schema/remote"
 )
 
@@ -19,6 +22,8 @@ type registerPage struct {
 	Checked  bool     // the registry has compared the schema with the versions before
 	Reasons  []string // why the schema does not fit them
 	Before   int32    // the latest version, or 0
+	Existing int32    // the version that already has the schema, or 0
+	Level    string   // of the subject's compatibility, or "" if it is unknown
 	Lines    []line   // what changes from that version
 	Digest   string   // of the fields that were checked
 	IsEdited bool     // the user edited the fields after the previous check
@@ -58,7 +63,7 @@ func showRegistration(k *cluster, r *http.Request, f form) (*page, error) {
 		}
 		return shown, nil
 	}
-	if f.Problem != "" {
+	if f.Problem != "" && f.Problem != errIncompatible.text {
 		return shown, nil
 	}
 	typed, err := readSchema(r)
@@ -74,20 +79,45 @@ func showRegistration(k *cluster, r *http.Request, f form) (*page, error) {
 		return shown, nil
 	}
 	p.Checked, p.Digest = true, digestSchema(r)
-	p.IsEdited = r.PostFormValue("action") == "register"
+	p.IsEdited = r.PostFormValue("action") == "register" && f.Problem == ""
 	if before != nil {
 		p.Before = before.Number
-		p.Lines = compareLines(readableSchema(*before), readableSchema(remote.Version{Schema: typed}))
+		p.Lines = compareLines(k.comparableSchema(r.Context(), before.Schema), k.comparableSchema(r.Context(), typed))
+		if existing, err := k.schemas.FindVersion(r.Context(), typedSubject(r), typed); err == nil {
+			p.Existing = existing.Number
+		}
+		p.Level, _, _ = k.schemas.Level(r.Context(), typedSubject(r)) // the page says if it is unknown
 	}
 	return shown, nil
+}
+
+var errIncompatible = &failure{http.StatusConflict, "Nothing was registered, because the schema is incompatible."}
+
+// comparableSchema is readableSchema. It prints Protobuf as registries store it, without the comments and the
+// indentation of a file, unless the text is invalid or there is no memory to parse it.
+func (c *cluster) comparableSchema(ctx context.Context, s remote.Schema) string {
+	if s.Type == string(schema.Protobuf) && httpmemory.FromContext(ctx).TryReserve(httpmemory.SchemaCost(s.Text)) {
+		imports, _ := c.schemas.GetImports(ctx, s.References) // Parse fails if it needs them
+		if parsed, err := remote.Formats[schema.Protobuf].Parse(s.Text, imports); err == nil {
+			s.Text = parsed.Text()
+		}
+	}
+	return readableSchema(remote.Version{Schema: s})
 }
 
 // readableReasons returns what is wrong with a schema as sentences. The schema registry also
 // repeats the old schema and the settings, which the page shows elsewhere.
 func readableReasons(all []string) (readable []string) {
 	for _, text := range all {
-		for _, p := range remote.ParseProblems(text) {
+		if remote.IsBackground(text) {
+			continue
+		}
+		problems := remote.ParseProblems(text)
+		for _, p := range problems {
 			readable = append(readable, sentence(p.Description)+" ("+p.Type+")")
+		}
+		if problems == nil {
+			readable = append(readable, text)
 		}
 	}
 	if readable == nil {
@@ -158,8 +188,8 @@ func readSchema(r *http.Request) (remote.Schema, error) {
 
 // digestSchema identifies the fields of the form. Browsers drop the first line break of a text area.
 func digestSchema(r *http.Request) string {
-	return fmt.Sprintf("%x", sha256.Sum256(fmt.Appendf(nil, "%q %q %q %q", typedSubject(r), r.PostFormValue("type"),
-		strings.TrimSpace(r.PostFormValue("schema")), strings.TrimSpace(r.PostFormValue("references")))))
+	return stateOf(typedSubject(r), r.PostFormValue("type"), strings.TrimSpace(r.PostFormValue("schema")),
+		strings.TrimSpace(r.PostFormValue("references")))
 }
 
 // registerSchema registers the schema that was typed. Without the button for it, or if the fields have
@@ -179,7 +209,16 @@ func registerSchema(k *cluster, r *http.Request) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	_, err = k.schemas.Register(r.Context(), name, s)
+	before, _ := k.schemas.ListVersions(r.Context(), name) // only for the notice
+	id, err := k.schemas.Register(r.Context(), name, s)
 	k.auditSchemas("RegisterSchema", name, err)
+	if refusal, ok := errors.AsType[*remote.Refusal](err); ok && refusal.Status == http.StatusConflict {
+		return "", errIncompatible
+	}
+	for _, v := range before {
+		if err == nil && v.ID == id && !v.Deleted {
+			return subjectAddress("/subject", name, "done", "registered-same", "version", fmt.Sprint(v.Number)), nil
+		}
+	}
 	return subjectAddress("/subject", name, "done", "registered"), registryFailure(err)
 }

@@ -96,7 +96,8 @@ func changeRemoval(k *cluster, r *http.Request) (string, error) {
 	}
 	switch ids := []int32{p.ID}; r.PostFormValue("action") {
 	case "cancel":
-		return "/brokers?done=kept", rebalance.Send(r.Context(), k.Client, balance.Command{Keep: ids})
+		return "/brokers?done=" + doneUnless(!p.IsLeaving, "kept"),
+			rebalance.Send(r.Context(), k.Client, balance.Command{Keep: ids})
 	case "unregister":
 		err := (&rebalance.Watcher{Client: k.Client}).Unregister(r.Context(), p.ID)
 		if err == nil && rebalance.MayVote(r.Context(), k.Client, p.ID) {

@@ -2,6 +2,7 @@ package console
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"net/http"
 	"net/url"
@@ -68,6 +69,9 @@ func showSubjects(k *cluster, r *http.Request) (*page, error) {
 func registryFailure(err error) error {
 	if err == nil {
 		return nil
+	}
+	if errors.Is(err, context.DeadlineExceeded) {
+		return &failure{http.StatusBadGateway, "The schema registry did not respond in time."}
 	}
 	status := http.StatusBadGateway
 	if refusal, ok := errors.AsType[*remote.Refusal](err); ok {

@@ -80,7 +80,8 @@ func TestSchemas(t *testing.T) {
 	s.contains(refused, "will reject this schema:",
 		"The field 'note' at path '/fields/1' in the new schema has no default value and is missing in the old schema. (READER_FIELD_MISSING_DEFAULT_VALUE) Changes from version 1", `+ "name": "note"`)
 	s.lacks(refused, "Register")
-	s.contains(s.post("/subject/new?name=orders-value", 422, "schema", orderV2, "action", "register"), "incompatible")
+	s.contains(s.post("/subject/new?name=orders-value", 422, "schema", orderV2, "action", "register"),
+		"Nothing was registered, because the schema is incompatible.", "has no default value")
 	s.contains(s.post("/subject/new?name=orders-value", 200, "schema", orderV3), "is compatible with the previous versions", "Register")
 	s.contains(s.post("/subject/new?name=orders-value", 200, "schema", orderV3, "action", "register"), "Version 2", `"default": "<b>"`)
 	s.contains(s.get("/subject?name=orders-value&against=1", 200), "From version 1 to version 2", "unchanged lines", `+ "default": "<b>"`)
@@ -124,7 +125,7 @@ func TestReferencedSchema(t *testing.T) {
 	s.contains(s.post("/subject/new", 200, "subject", "o", "type", "PROTOBUF", "schema", order, "references", "address.proto = address 1", "action", "register"),
 		"Protobuf", "message Order {", "It refers to address version 1 as address.proto")
 	s.contains(s.source("/subject/new?name=o", 200), "selected>Protobuf", "address.proto = address 1</textarea>")
-	s.contains(s.post("/subject/delete?name=address", 422), "One or more references exist")
+	s.contains(s.post("/subject/delete?name=address", 422), "Nothing was deleted, because version 1 of subject o references it")
 }
 
 func TestReadOnlySchemas(t *testing.T) {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"net/http"
+	"net/url"
 	"slices"
 	"strings"
 
@@ -34,7 +35,7 @@ type settingEditor struct {
 	Typed   string
 	Broker  string // whose setting it is, "" for that of a topic
 	Shared  bool   // all brokers can have the same value
-	Own     bool   // the broker has a value of its own
+	Own     bool   // the form is for this broker alone
 }
 
 // settingsTable has the settings of a topic or a broker. The name of a setting opens its form.
@@ -80,6 +81,9 @@ func showSettings(k *cluster, r *http.Request, f form) (*page, error) {
 	if err != nil {
 		return nil, err
 	}
+	if plan := k.showRetention(r, f, typedChange(r, client.TopicResource, t.Topic)); plan != nil {
+		return plan, nil
+	}
 	p := &settingsPage{topicFrame: frame(t, "settings")}
 	if p.Table, err = k.listSettings(r, f, client.TopicResource, t.Topic); err != nil {
 		return nil, err
@@ -117,6 +121,9 @@ func (c *cluster) listSettings(
 	if table.Edit != nil && kind == client.BrokerResource {
 		table.Edit.Broker = name
 		table.Edit.Own = table.Edit.Source == sources[kmsg.ConfigSourceDynamicBrokerConfig]
+		if f.Values != nil {
+			table.Edit.Own = f.Value("broker") != ""
+		}
 	}
 	slices.SortStableFunc(table.Rows, func(a, b setting) int { return flag(b.Changed) - flag(a.Changed) })
 	table.Headings = sortRows(r, "sort", table.Rows, settingColumns)
@@ -204,15 +211,60 @@ func newSettingEditor(s setting, kind kmsg.ConfigResourceType, f form) *settingE
 // changeSetting changes a setting of a topic.
 func changeSetting(k *cluster, r *http.Request) (string, error) {
 	topic := r.PathValue("topic")
-	return "/topics/" + topic + "/settings?done=set", k.changeSetting(r, client.TopicResource, topic)
+	done, err := k.changeSetting(r, typedChange(r, client.TopicResource, topic), topic)
+	if done == nil {
+		return "", err
+	}
+	return "/topics/" + topic + "/settings?" + url.Values{"done": done}.Encode(), nil
 }
 
-// changeSetting sets a setting to what was typed, or to its default.
-func (c *cluster) changeSetting(r *http.Request, kind kmsg.ConfigResourceType, resource string) error {
-	name := strings.TrimSpace(r.PostFormValue("name"))
-	if r.PostFormValue("default") != "" {
-		return c.AlterConfigs(r.Context(), kind, resource, nil, []string{name})
+// typedChange returns the change that a form asks for.
+func typedChange(r *http.Request, kind kmsg.ConfigResourceType, resource string) client.ConfigChange {
+	change := client.ConfigChange{Kind: kind, Resource: resource, Name: strings.TrimSpace(r.PostFormValue("name"))}
+	if r.PostFormValue("default") == "" {
+		change.Value = new(config.ParseAmount(change.Name, strings.TrimSpace(r.PostFormValue("value"))))
 	}
-	value := config.ParseAmount(name, strings.TrimSpace(r.PostFormValue("value")))
-	return c.AlterConfigs(r.Context(), kind, resource, client.Properties{name: value}, nil)
+	return change
+}
+
+// changeSetting makes a change, and returns its notices. It returns none if the user must first see a plan. shown
+// is the resource of the page, which differs from that of a change for all brokers.
+func (c *cluster) changeSetting(r *http.Request, change client.ConfigChange, shown string) (done []string, err error) {
+	if isConfirmed, err := c.checkRetention(r, change); !isConfirmed {
+		return nil, err
+	}
+	var before client.ConfigEntry // only for the notice
+	if all, err := c.DescribeConfigs(r.Context(), change.Kind, shown); err == nil {
+		if i := slices.IndexFunc(all[0].Entries, func(e client.ConfigEntry) bool { return e.Name == change.Name }); i >= 0 {
+			before = all[0].Entries[i]
+		}
+	}
+	if err := c.ChangeConfig(r.Context(), change, false); err != nil {
+		return nil, err
+	}
+	return noticesOf(change, before), nil
+}
+
+// noticesOf says what a change has done to an entry, which is empty if it is unknown.
+func noticesOf(change client.ConfigChange, before client.ConfigEntry) []string {
+	const own, shared = kmsg.ConfigSourceDynamicBrokerConfig, kmsg.ConfigSourceDynamicDefaultBrokerConfig
+	old, wasSet := before.ValueAt(change.Source())
+	isForAll := change.Source() == shared
+	done := "set"
+	switch {
+	case before.Name == "":
+	case change.Value != nil:
+		done = doneUnless(old != nil && *old == *change.Value, "set")
+	case wasSet:
+	case change.Source() == own && before.Source == shared:
+		return []string{"unset-shared"}
+	case isForAll && before.Source == own:
+		return []string{"unset-own"}
+	default:
+		return []string{"unset-same"}
+	}
+	if isForAll && before.Source == own {
+		return []string{done, "shadowed"}
+	}
+	return []string{done}
 }

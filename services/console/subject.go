@@ -33,6 +33,7 @@ type subjectPage struct {
 	Others   []remote.Version
 	Level    string
 	OwnLevel bool
+	Chosen   string // the level in the form, "" for the default
 	Levels   [][2]string
 	Gone     bool // all versions are deleted
 }
@@ -77,6 +78,9 @@ func showSubject(k *cluster, r *http.Request, f form) (*page, error) {
 	}
 	if p.Level, p.OwnLevel, err = k.schemas.Level(r.Context(), name); err != nil {
 		return nil, registryFailure(err)
+	}
+	if p.Chosen = f.Value("level"); f.Values == nil && p.OwnLevel {
+		p.Chosen = p.Level
 	}
 	p.Headings = sortRows(r, "sort", p.Versions, versionColumns)
 	return &page{Template: "subject", Title: name, Section: "schemas", Data: p}, nil
@@ -125,7 +129,13 @@ func changeSubject(k *cluster, r *http.Request) (string, error) {
 	if err := k.mayChangeSchemas(r.Context(), name); err != nil {
 		return "", err
 	}
-	err := k.schemas.SetLevel(r.Context(), name, r.PostFormValue("level"))
+	level := r.PostFormValue("level")
+	before, isOwn, unknown := k.schemas.Level(r.Context(), name) // only for the notice
+	if !isOwn {
+		before = ""
+	}
+	err := k.schemas.SetLevel(r.Context(), name, level)
 	k.auditSchemas("SetCompatibility", name, err)
-	return subjectAddress("/subject", name, "done", "level"), registryFailure(err)
+	return subjectAddress("/subject", name, "done", doneUnless(unknown == nil && before == level, "level")),
+		registryFailure(err)
 }

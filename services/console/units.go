@@ -4,6 +4,8 @@ import (
 	"math"
 	"strconv"
 	"strings"
+
+	"weir/config"
 )
 
 // isDuration reports whether a setting is a number of milliseconds.
@@ -15,18 +17,29 @@ func isSize(name string) bool {
 }
 
 // amountInWords returns a number of milliseconds or bytes in a unit that is easier to read, "" if
-// there is none.
-func amountInWords(name, value string) string {
+// there is none. Forms accept what it returns.
+func amountInWords(name, value string) (words string) {
 	n, err := strconv.ParseInt(value, 10, 64)
 	switch {
-	case err != nil || n < 1000 || n >= 1<<62:
+	case err != nil || n < 1000:
 		return ""
 	case isSize(name):
-		return size(n)
+		words = size(n)
 	case isDuration(name):
-		return period(n)
+		words = period(n)
 	}
-	return ""
+	if config.ParseAmount(name, words) == words { // too large for any unit
+		return ""
+	}
+	return words
+}
+
+// withoutSuffix removes the words that pages print after a limit, such as "per second".
+func withoutSuffix(typed string, suffixes ...string) string {
+	for _, suffix := range suffixes {
+		typed = strings.TrimSuffix(strings.TrimSpace(typed), suffix)
+	}
+	return strings.TrimSpace(typed)
 }
 
 // period formats a number of milliseconds.

@@ -1,9 +1,10 @@
 package console
 
 import (
+	"cmp"
+	"errors"
 	"net/http"
 	"net/url"
-	"slices"
 
 	"weir/schema/remote"
 )
@@ -19,14 +20,13 @@ type unregisterPage struct {
 	Confirm  confirmation
 }
 
-// numbers identifies the selected versions.
-func (p *unregisterPage) numbers() string {
-	var all []int32
+// state identifies the selected versions. A subject that was deleted permanently reuses their numbers.
+func (p *unregisterPage) state() string {
+	var all []any
 	for _, v := range p.Versions {
-		all = append(all, v.Number)
+		all = append(all, v.Number, v.ID, v.Deleted)
 	}
-	slices.Sort(all)
-	return ids(all)
+	return stateOf(all...)
 }
 
 // selectVersions returns the versions that the address names, and whether they are already deleted.
@@ -61,7 +61,7 @@ func confirmUnregister(k *cluster, r *http.Request, f form) (*page, error) {
 		return nil, err
 	}
 	p.form = f
-	p.Confirm = confirmation{Fields: url.Values{shownField: {p.numbers()}}, Button: "Delete", Danger: true,
+	p.Confirm = confirmation{Fields: url.Values{shownField: {p.state()}}, Button: "Delete", Danger: true,
 		Cancel: subjectAddress("/subject", p.Name)}
 	if p.ForGood {
 		p.Confirm.Fields.Set("permanent", "1")
@@ -83,7 +83,7 @@ func unregister(k *cluster, r *http.Request) (string, error) {
 	if isPermanent != p.ForGood {
 		return "", invalid("The versions have changed. Review them again.")
 	}
-	if err := checkUnchanged(r, p.numbers(), "The subject's versions changed"); err != nil {
+	if err := checkUnchanged(r, p.state(), "The subject's versions changed"); err != nil {
 		return "", err
 	}
 	number := int32(0)
@@ -92,6 +92,15 @@ func unregister(k *cluster, r *http.Request) (string, error) {
 	}
 	err = k.schemas.Delete(r.Context(), p.Name, number, isPermanent)
 	k.auditSchemas("DeleteSchemas", p.Name, err)
+	if remote.IsReferenced(err) {
+		var numbers []int32
+		for _, v := range p.Versions {
+			numbers = append(numbers, v.Number)
+		}
+		why := cmp.Or(k.schemas.CheckUnreferenced(r.Context(), p.Name, numbers),
+			errors.New("another schema references it: delete that first"))
+		return "", invalid("Nothing was deleted, because %s.", safe(why.Error()))
+	}
 	if err != nil {
 		return "", registryFailure(err)
 	}

@@ -51,17 +51,37 @@ func (s *Console) confirmUserDeletion(k *cluster, r *http.Request) (*page, error
 	q := &question{Text: "Delete user " + safe(u.Name) + "?",
 		Details: []string{"Its clients can no longer authenticate with " + mechanisms + ". Its ACLs and quotas remain."},
 		Confirm: confirmation{Action: "/users", Button: "Delete the user", Danger: true, Cancel: "/users",
-			Fields: url.Values{"name": {u.Name}, "mechanisms": {mechanisms}}}}
+			Fields: url.Values{"name": {u.Name}, "mechanisms": {mechanisms}, shownField: {mechanisms}}}}
 	return q.page("users"), nil
 }
 
 // scramIterations is Kafka's default.
 const scramIterations = 4096
 
+// checkSameUser fails if a request's page has shown a user who is gone, or who had other mechanisms.
+func (c *cluster) checkSameUser(r *http.Request, name string) error {
+	if !r.PostForm.Has(shownField) {
+		return nil
+	}
+	u, err := c.findUser(r, name)
+	if err != nil {
+		return err
+	}
+	if u == nil {
+		return outdated("The user was deleted")
+	}
+	return checkUnchanged(r, strings.Join(u.Mechanisms, ", "), "The user's SASL mechanisms changed")
+}
+
 func (s *Console) deleteUser(k *cluster, r *http.Request) (string, error) {
-	for m := range strings.SplitSeq(r.PostFormValue("mechanisms"), ", ") {
-		if err := k.AlterCredentials(r.Context(), r.PostFormValue("name"), nil, []string{m}); err != nil {
-			return "", err
+	name := r.PostFormValue("name")
+	if err := k.checkSameUser(r, name); err != nil {
+		return "", err
+	}
+	mechanisms := strings.Split(r.PostFormValue("mechanisms"), ", ")
+	for i, m := range mechanisms {
+		if err := k.AlterCredentials(r.Context(), name, nil, []string{m}); err != nil {
+			return "", failedPartly(r, i, len(mechanisms), "SCRAM credentials were deleted", err)
 		}
 	}
 	return "/users?done=removed", nil
@@ -72,7 +92,8 @@ type passwordPage struct {
 	form
 	Nodes   []string // see usersPage
 	Name    string
-	Replace bool // the user exists
+	Replace bool   // the user exists
+	Shown   string // see checkSameUser
 }
 
 func (s *Console) showPassword(k *cluster, r *http.Request, f form) (*page, error) {
@@ -86,7 +107,7 @@ func (s *Console) showPassword(k *cluster, r *http.Request, f form) (*page, erro
 	}
 	title := "New user"
 	if p.Replace = u != nil; p.Replace {
-		title = "New password"
+		title, p.Shown = "New password", strings.Join(u.Mechanisms, ", ")
 		p.Nodes = k.NodeUsers(r.Context())
 	}
 	return &page{Template: "password", Title: title, Section: "users", Data: p}, nil
@@ -125,11 +146,15 @@ func (s *Console) setPassword(k *cluster, r *http.Request) (string, error) {
 			return "", err
 		}
 	}
+	if err := k.checkSameUser(r, name); err != nil {
+		return "", err
+	}
 	secret := client.Password{Text: password, Iterations: scramIterations}
 	// Kafka takes one change of a user in a request.
-	for _, m := range []string{"SCRAM-SHA-256", "SCRAM-SHA-512"} {
+	mechanisms := []string{"SCRAM-SHA-256", "SCRAM-SHA-512"}
+	for i, m := range mechanisms {
 		if err := k.AlterCredentials(r.Context(), name, map[string]client.Password{m: secret}, nil); err != nil {
-			return "", err
+			return "", failedPartly(r, i, len(mechanisms), "SCRAM mechanisms have the new password", err)
 		}
 	}
 	return "/users?" + url.Values{"done": {"user"}, "of": {name}}.Encode(), nil
