@@ -320,7 +320,7 @@ func (c *cluster) planOffsets(ctx context.Context, group *committedGroup, typed 
 // selectPartition returns the partition with a typed number, or all of them without one. They must be
 // sorted by topic.
 func selectPartition(all []client.TopicPartition, typed string) ([]client.TopicPartition, error) {
-	number, err := parsePartition(typed)
+	number, err := parsePartition(strings.TrimSpace(typed))
 	if err != nil || number < 0 {
 		return all, err
 	}

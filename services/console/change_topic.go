@@ -73,7 +73,7 @@ func (s *Console) createTopic(k *cluster, r *http.Request) (string, error) {
 	}
 	done, err := k.admin.CreateTopic(r.Context(), int32(partitions), int16(min(replicas, 1<<15-1)), settings, name)
 	if err != nil {
-		return "", reason(err, done.ErrMessage)
+		return "", reasonOfChange(err, done.ErrMessage)
 	}
 	return "/topics/" + name + "?done=created", nil
 }
@@ -148,7 +148,7 @@ func (s *Console) addPartitions(k *cluster, r *http.Request) (string, error) {
 		return "", err
 	}
 	if d := done[topic]; d.Err != nil {
-		return "", reason(d.Err, d.ErrMessage)
+		return "", reasonOfChange(d.Err, d.ErrMessage)
 	}
 	return "/topics/" + topic + "/partitions?done=partitions", nil
 }

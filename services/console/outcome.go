@@ -33,6 +33,14 @@ func isUnanswered(err error) bool {
 		errors.Is(err, kerr.NotController) || client.Is(err, protocol.NotController)
 }
 
+// reasonOfChange is reason for the error of a change. A timeout is no rejection, so explainChange must still see it.
+func reasonOfChange(err error, message string) error {
+	if isUnanswered(err) {
+		return err
+	}
+	return reason(err, message)
+}
+
 // explainChange returns the error of a request's change as the user should see it.
 func explainChange(r *http.Request, err error) error {
 	if isUnanswered(err) {

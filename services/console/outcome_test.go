@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"net/url"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -174,6 +175,12 @@ func TestErrorsInPlainWords(t *testing.T) {
 }
 
 func TestFormsAcceptPrintedAmounts(t *testing.T) {
+	for to, at := range map[string]string{"offset": count(1234567), "time": "2023-11-14 22:13:20.000 UTC"} {
+		got, err := parseTarget(url.Values{"to": {to}, "at": {at}, "zone": {"-120"}}, "")
+		if err != nil || got.Offset != 1234567 && !got.Since.Equal(timeAt(0)) {
+			t.Errorf("%s: %+v, %v", at, got, err)
+		}
+	}
 	for _, name := range []string{"retention.ms", "retention.bytes"} {
 		for n := int64(1000); n > 0 && n < 1<<61; n *= 3 {
 			words := amountInWords(name, fmt.Sprint(n))

@@ -116,7 +116,8 @@ func (c *cluster) showRetention(r *http.Request, f form, change client.ConfigCha
 	p.Rows, p.Hidden = firstRows(plan.Topics)
 	p.Confirm = confirmation{Fields: url.Values{shownField: {retentionState(plan)}}, Button: "Change the config",
 		Danger: true, Warning: c.internalWarning(ctx, change),
-		Cancel: r.URL.EscapedPath() + "?" + url.Values{editField: {change.Name}}.Encode() + "#edit"}
+		// This page has the same address, so a link with a fragment would not load it.
+		Cancel: r.URL.EscapedPath() + "?" + url.Values{editField: {change.Name}}.Encode()}
 	for _, field := range []string{"name", "value", "default", "broker"} {
 		p.Confirm.Fields.Set(field, f.Value(field))
 	}
