@@ -15,6 +15,7 @@ import (
 	"github.com/chromedp/chromedp"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/sasl/plain"
 
 	compat "weir/compat-tests"
 )
@@ -97,12 +98,6 @@ func TestChangesOfOneBroker(t *testing.T) {
 		"schema.registry.listeners=http://127.0.0.1:0")
 	x := newChangeTest(t, page, clients)
 	x.run(t, "internal topic", changeTest.guardsOffsetsTopic)
-	x.run(t, "retention", changeTest.plansRetention)
-	x.run(t, "default retention", changeTest.plansDefaultRetention)
-	x.run(t, "outdated reset", changeTest.rejectsOutdatedReset)
-	x.run(t, "skipped records", changeTest.countsSkipped)
-	x.run(t, "group without commits", changeTest.resetsGroupWithoutCommits)
-	x.run(t, "compacted topic", changeTest.keepsCompactedRecords)
 	x.run(t, "schemas", changeTest.reportsSchemas)
 	x.run(t, "quota and ACL", changeTest.acceptsPrintedQuota)
 	x.create("wide", 60, 0)
@@ -111,6 +106,19 @@ func TestChangesOfOneBroker(t *testing.T) {
 	x.withoutScripts()
 	x.run(t, "errors in view without scripts", changeTest.showsErrors)
 	x.run(t, "double click without scripts", changeTest.sendsOnce)
+}
+
+// The plans use only Kafka's protocol, so this test also passes with WEIR_COMPAT_KAFKA.
+func TestPlansOfAnyCluster(t *testing.T) {
+	broker := compat.Start(t)
+	_, ready := begin(t, "console", "--bootstrap-server", broker.Addr, "--listen", "127.0.0.1:0")
+	x := newChangeTest(t, regexp.MustCompile(`http://\S+[0-9]`).FindString(ready), broker.Addr)
+	x.run(t, "retention", changeTest.plansRetention)
+	x.run(t, "default retention", changeTest.plansDefaultRetention)
+	x.run(t, "outdated reset", changeTest.rejectsOutdatedReset)
+	x.run(t, "skipped records", changeTest.countsSkipped)
+	x.run(t, "group without commits", changeTest.resetsGroupWithoutCommits)
+	x.run(t, "compacted topic", changeTest.keepsCompactedRecords)
 }
 
 func (x changeTest) guardsOffsetsTopic() {
@@ -373,6 +381,11 @@ func TestChangesOfACluster(t *testing.T) {
 			return strings.Contains(x.eval(`document.querySelector("[data-id=single-0]")?.innerText`), "offline, no leader")
 		})
 	})
+	x.run(t, "retention of an offline partition", func(x changeTest) {
+		x.visit("/topics/single/settings?edit=retention.ms")
+		x.fill("Change", "value", "1h")
+		x.sees("This deletes an unknown number of existing records")
+	})
 	x.run(t, "finished move", func(x changeTest) {
 		x.check(x.admin.AlterPartitionAssignments(x.ctx, kadm.AlterPartitionAssignmentsReq{"led": {0: {2, 3}}}))
 		x.visit("/brokers/cancel")
@@ -401,7 +414,7 @@ func TestChangesOfACluster(t *testing.T) {
 
 // A user who may only read is offered no change. One with a permission is offered its changes.
 func TestOffersFollowPermissions(t *testing.T) {
-	page, _ := start(t, append([]string{"schema.registry.listeners=http://127.0.0.1:0"}, withLogin...)...)
+	page, clients := start(t, append([]string{"schema.registry.listeners=http://127.0.0.1:0"}, withLogin...)...)
 	b := open(t, page)
 	b.visit("/create")
 	b.fill("Log in", "user", "admin", "password", "a")
@@ -411,8 +424,14 @@ func TestOffersFollowPermissions(t *testing.T) {
 	b.fill("Produce the record", "value", "tea")
 	b.sees("The record was produced.")
 	b.register("s", "AVRO", orderV1)
+	c, err := kgo.NewClient(kgo.SeedBrokers(clients), kgo.SASL(plain.Auth{User: "admin", Pass: "a"}.AsMechanism()))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
+	changeTest{browser: b, admin: kadm.NewClient(c)}.commit("g", "orders", 0)
 	for _, rule := range [][3]string{{"read", "topic", "*"}, {"describe_configs", "topic", "*"}, {"describe", "cluster", ""},
-		{"describe_configs", "cluster", ""}, {"alter", "topic", "own"}} {
+		{"describe_configs", "cluster", ""}, {"describe", "group", "g"}, {"alter", "topic", "own"}} {
 		b.visit("/acls")
 		b.fill("Add", "principal", "ada", "operation", rule[0], "resource", rule[1], "name", rule[2])
 		b.sees("The ACL was added.")
@@ -420,10 +439,11 @@ func TestOffersFollowPermissions(t *testing.T) {
 	b.visit("/create")
 	b.fill("Create", "name", "own")
 	b.sees("The topic was created.")
-	const offers = `[...document.querySelectorAll("main :is(form[method=post] button, a)")].filter(e => e.offsetParent &&
-		(e.matches("button") || /…$|^New |^Produce|^Change|dead letters/.test(e.innerText))).map(e => e.innerText).join()`
+	const offers = `[...document.querySelectorAll("main :is(form[method=post] button, td button.danger, #change button, a)")].filter(e => e.offsetParent &&
+		(e.matches("button") || /…$|^New |^Skip|^Produce|^Change|dead letters/.test(e.innerText))).map(e => e.innerText).join()`
 	paths := []string{"/", "/topics/orders", "/topics/orders/0/0", "/topics/orders/partitions", "/topics/orders/settings?edit=retention.ms",
-		"/brokers", "/brokers/1?edit=log.retention.ms", "/brokers/1/partitions", "/schemas", "/subject?name=s", "/users", "/acls", "/quotas"}
+		"/brokers", "/brokers/1?edit=log.retention.ms", "/brokers/1/partitions", "/schemas", "/subject?name=s", "/users", "/acls", "/quotas",
+		"/group?id=g"}
 	for _, path := range paths {
 		if b.visit(path); b.eval(offers) == "" {
 			t.Errorf("%s offers the administrator no change", path)

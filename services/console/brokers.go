@@ -282,7 +282,8 @@ func confirmCancellation(k *cluster, r *http.Request) (*page, error) {
 	q := &question{Text: "Stop reassigning " + plural(len(moves), "partition") + "?",
 		Details: []string{strings.Join(names, ", "), "The previous replicas remain, and the unfinished copies are deleted."},
 		Confirm: confirmation{Action: "/brokers", Button: "Stop reassigning", Danger: true, Cancel: "/brokers",
-			Fields: url.Values{"action": {"cancel"}, "partition": joinFields(moves), shownField: {strings.Join(states, " ")}}}}
+			Fields: url.Values{"action": {"cancel"}, "partition": joinFields(moves),
+				shownField: {strings.Join(states, " ")}}}}
 	return q.page("brokers"), nil
 }
 
