@@ -90,7 +90,7 @@ func (c *cluster) readFlow(ctx context.Context, p *flowPage) (*flow.Graph, error
 		g.IsPartial, p.Gaps = true, append(p.Gaps, "Producers may be missing: "+safeText(err.Error())+".")
 	}
 	if g.Groups, err = c.readFlowGroups(ctx, p); err != nil {
-		p.Gaps = append(p.Gaps, "The groups are unknown: "+safeText(cause(err).Error())+".")
+		p.Gaps = append(p.Gaps, "The groups are unknown: "+problemOf(err))
 	}
 	records, readers := map[string]int64{}, map[string]int{}
 	for _, w := range g.Writers {

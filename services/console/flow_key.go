@@ -161,7 +161,7 @@ func (p *keyPage) add(topic string, rows []row, why string, err error, search ur
 		return
 	}
 	if err != nil {
-		why = sentence(cause(err).Error())
+		why = sentence(problemOf(err))
 	}
 	if why != "" {
 		p.Gaps = append(p.Gaps, keyGap{topic, why, "/topics/" + topic + "?" + search.Encode()})

@@ -45,7 +45,7 @@ func TestOfflinePartition(t *testing.T) {
 		s.contains(s.get("/topics/t/file?order="+order, http.StatusBadGateway), "it is offline")
 	}
 	s.contains(s.get("/topics/t/partitions", 200), "unknown unknown")
-	s.contains(s.get("/topics/t/delete", 200), "at least 2 records")
+	s.contains(s.get("/topics/t/delete", 200), "the records of at least 2 offsets")
 }
 
 func TestTransactionalRecords(t *testing.T) {

@@ -242,13 +242,12 @@ func (s *Subjects) Delete(ctx context.Context, d Deletion) error {
 		return fmt.Errorf("%s does not exist: %s lists the subjects", what, s.target.Command("schemas"))
 	}
 	if s.output.DryRun {
-		err = s.checkUnreferenced(ctx, d.Subject, numbers)
+		err = s.registry.CheckUnreferenced(ctx, d.Subject, numbers)
 	} else {
 		err = s.delete(ctx, d, int32(number), isActive)
 	}
-	const referenceExists = 42206
-	if refusal, ok := errors.AsType[*remote.Refusal](err); ok && refusal.Code == referenceExists {
-		err = cmp.Or(s.checkUnreferenced(ctx, d.Subject, numbers), err)
+	if remote.IsReferenced(err) {
+		err = cmp.Or(s.registry.CheckUnreferenced(ctx, d.Subject, numbers), err)
 	}
 	if err != nil {
 		return fmt.Errorf("cannot delete %s: %w", what, err)
@@ -277,19 +276,6 @@ func (s *Subjects) delete(ctx context.Context, d Deletion, number int32, isActiv
 		err = fmt.Errorf("it is deleted, but not permanently: %w", err)
 	}
 	return err
-}
-
-// checkUnreferenced fails if another subject is known to reference one of the versions.
-func (s *Subjects) checkUnreferenced(ctx context.Context, subject string, numbers []int32) error {
-	for _, number := range numbers {
-		users, _ := s.registry.ListReferrers(ctx, subject, number) // the deletion itself decides
-		for _, v := range users {
-			if v.Subject != subject {
-				return fmt.Errorf("version %d of subject %s references it: delete that first", v.Number, v.Subject)
-			}
-		}
-	}
-	return nil
 }
 
 // Compatibility prints the compatibility level of a subject, after setting it unless level is "". With isNew, the
