@@ -36,7 +36,7 @@ func templates() map[string]*template.Template {
 	if parsed.pages != nil {
 		return parsed.pages
 	}
-	base := template.Must(template.New("").Funcs(functions).ParseFS(pageFiles, "pages/layout.html", "pages/parts.html", "pages/flow-search.html"))
+	base := template.Must(template.New("").Funcs(functions).ParseFS(pageFiles, "pages/layout.html", "pages/parts.html"))
 	parsed.pages = map[string]*template.Template{}
 	names, _ := fs.Glob(pageFiles, "pages/*.html")
 	for _, name := range names {
