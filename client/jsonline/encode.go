@@ -134,7 +134,7 @@ func (p *Parser) write(ctx context.Context, r *kgo.Record, part records.Part, re
 	if err := recordjson.CheckText(json); err != nil { // encoders substitute U+FFFD
 		return err
 	}
-	if err := p.checkSchema(ctx, r.Topic, part, ref); err != nil {
+	if err := p.CheckSchema(ctx, r.Topic, part, ref); err != nil {
 		return err
 	}
 	if form == recordjson.Readable || form == "" && p.Readable {
@@ -149,9 +149,9 @@ func (p *Parser) write(ctx context.Context, r *kgo.Record, part records.Part, re
 		doubt.Choice{To: "copy the output of --decode or of Confluent's tools", Flag: "--standard"})
 }
 
-// checkSchema rejects a schema whose context is a guess, or with rules that a write would ignore. It warns if the
+// CheckSchema rejects a schema whose context is a guess, or with rules that a write would ignore. It warns if the
 // message type is the default.
-func (p *Parser) checkSchema(ctx context.Context, topic string, part records.Part, ref records.Ref) error {
+func (p *Parser) CheckSchema(ctx context.Context, topic string, part records.Part, ref records.Ref) error {
 	if p.described[ref] {
 		return nil
 	}
@@ -185,7 +185,7 @@ func (p *Parser) applyDecoded(ctx context.Context, r *kgo.Record, line *recordjs
 	if line.Edited {
 		shown, _ := p.Codec.Decode(ctx, r, records.Value) // Edit reports the error
 		if shown.JSON != nil {
-			err = cmp.Or(err, p.checkSchema(ctx, r.Topic, records.Value, shown.Ref))
+			err = cmp.Or(err, p.CheckSchema(ctx, r.Topic, records.Value, shown.Ref))
 		}
 		if number := recordjson.FindRounded(shown.JSON, line.Decoded); number != "" && !line.Forced {
 			return fmt.Errorf(`"decoded" has a rounded copy of %.80s, as jq 1.6 and JavaScript write it: restore the number, `+

@@ -36,7 +36,7 @@ type Parser struct {
 	lines     recordjson.Parser
 	warned    []string
 	latest    [2]lookup            // by part
-	described map[records.Ref]bool // by checkSchema
+	described map[records.Ref]bool // by CheckSchema
 }
 
 // Intent is what the user has stated. Each field prevents a doubt.Error that names its flag.

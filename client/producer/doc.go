@@ -1,4 +1,4 @@
-// Package producer decides how Weir's own producers compress.
+// Package producer decides how Weir's own producers compress, and which records a topic would reject.
 //
 // KafkaJS, kafka-python and aiokafka decode only uncompressed and gzip batches unless their user
 // installs a codec, and one batch that they cannot decode blocks its partition. So, unless the user

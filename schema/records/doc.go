@@ -3,4 +3,5 @@
 //
 // Start with Codec in codec.go. ref.go has where a record names its schema, registry.go the cache of
 // a registry's schemas, file.go local schema files, and builtin.go Kafka's built-in serializers.
+// guard.go keeps data that is not encoded out of topics with a schema.
 package records

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"slices"
 	"strings"
 	"time"
 
@@ -118,10 +117,7 @@ func (s *Session) topicSchemas(ctx context.Context, topic string, from Schemas) 
 		return has
 	}
 	defer registry.CloseIdleConnections()
-	subjects, _ := registry.SubjectNames(ctx, topic+"-")
-	for part := range has {
-		has[part] = slices.Contains(subjects, records.Part(part).Subject(topic))
-	}
+	has, _ = registry.SubjectsOf(ctx, topic)
 	return has
 }
 

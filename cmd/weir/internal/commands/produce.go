@@ -109,7 +109,9 @@ func ProduceLines(ctx context.Context, o Options, s Streams, what Writing) error
 		return c.Explain(err)
 	}
 	if !what.UseSchemas && !what.Verbatim {
-		p.needsSchema = c.topicSchemas(ctx, what.Topic, what.Schemas)
+		if has := c.topicSchemas(ctx, what.Topic, what.Schemas); has != [2]bool{} {
+			p.guard.Subjects = func() ([2]bool, error) { return has, nil }
+		}
 	}
 	endOfInput := "Ctrl-D"
 	if runtime.GOOS == "windows" {
@@ -167,9 +169,10 @@ type producer struct {
 	keys         keyPlacement
 	alone        *producing.Writer // for larger records
 	topic        kadm.TopicDetail  // at the start
-	needsSchema  [2]bool           // by part: the topic has a schema, and the records are not encoded with it
-	partitions   int               // of the topic; 0 until it exists
-	wake         chan struct{}     // the producer is stopped, and the last line in flight has a result
+	limits       producing.Limits  // of the topic, from the first record on
+	guard        records.Guard
+	partitions   int           // of the topic; 0 until it exists
+	wake         chan struct{} // the producer is stopped, and the last line in flight has a result
 
 	lock     sync.Mutex // guards what follows, and writes to Err
 	outcome  jsonline.Outcome
@@ -317,11 +320,11 @@ func (p *producer) read(ctx context.Context) error {
 				return fmt.Errorf("%s: %w", in.position(), err)
 			}
 		}
-		if err := cmp.Or(in.checkEncoded(&n.record), p.place(ctx, n)); err != nil {
-			return fmt.Errorf("%s: %w", in.position(), err)
-		}
 		if first {
 			p.readLimit(ctx)
+		}
+		if err := cmp.Or(p.limits.Check(&n.record), p.guard.Check(ctx, &n.record), p.place(ctx, n)); err != nil {
+			return fmt.Errorf("%s: %w", in.position(), err)
 		}
 		n.isAlone = producing.Size(&n.record) > p.fits
 		if n.isAlone {
@@ -350,8 +353,11 @@ func (p *producer) read(ctx context.Context) error {
 // readLimit keeps batches within the topic's max.message.bytes. kgo reads batchLimit at the first
 // record. If the limit is unknown, only records of a size that the topic has accepted are batched.
 func (p *producer) readLimit(ctx context.Context) {
+	if p.limits = producing.ReadLimits(ctx, p.kafka, p.what.Topic); p.what.KeepTime {
+		p.limits.IgnoreTimestamps()
+	}
 	var limit int
-	limit, p.isLimitKnown = producing.ReadLimit(ctx, p.kafka, p.what.Topic)
+	limit, p.isLimitKnown = p.limits.MaxBatch()
 	limit = min(limit, int(p.batchLimit.Load()))
 	p.batchLimit.Store(int32(max(limit, batchOverhead))) // kgo's minimum
 	if p.fits = limit - batchOverhead; !p.isLimitKnown {

@@ -111,21 +111,6 @@ func (in *input) splitOneValue(data []byte, atEOF bool) (int, []byte, error) {
 	return len(data), value, bufio.ErrFinalToken
 }
 
-// checkEncoded rejects a key or a value that the topic's consumers cannot deserialize.
-func (in *input) checkEncoded(r *kgo.Record) error {
-	for _, part := range [...]records.Part{records.Key, records.Value} {
-		if !in.needsSchema[part] || part.Of(r) == nil {
-			continue
-		}
-		if _, isEncoded := records.Find(r, part); !isEncoded {
-			return doubt.New(fmt.Sprintf("the %s has no schema id, although subject %s has a schema, so consumers may fail "+
-				"to deserialize it", part, part.Subject(r.Topic)), doubt.Choice{To: "encode JSON", Flag: "--readable"},
-				doubt.Choice{To: "write it as it is", Flag: "--verbatim"})
-		}
-	}
-	return nil
-}
-
 func isOpeningLine(line []byte) bool {
 	text := string(bytes.Trim(line, " \t"))
 	return text == "{" || text == "[" || text == "[{"

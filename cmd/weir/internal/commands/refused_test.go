@@ -2,10 +2,12 @@ package commands
 
 import (
 	"context"
+	"fmt"
 	"strings"
 	"testing"
 
 	"weir/broker/brokertest"
+	"weir/client/jsonline"
 )
 
 // A broker says why it refuses a record, and the user reads that.
@@ -15,12 +17,19 @@ func TestRefusedRecord(t *testing.T) {
 		return s.CreateTopic(ctx, NewTopic{Name: "t", Partitions: 1, Replicas: 1,
 			Settings: map[string]string{"cleanup.policy": "compact"}})
 	})
-	var out strings.Builder
-	err := Produce(t.Context(), sh.Options, Streams{strings.NewReader("without a key\n"), &out, &out}, "t", false)
-	const want = "Compacted topic cannot accept message without key in topic partition t-0"
-	if err == nil || !strings.Contains(err.Error(), want) {
-		t.Errorf("got the error %v, want %q", err, want)
+	produce := func(line string, intent jsonline.Intent, want string) {
+		t.Helper()
+		var out strings.Builder
+		options := sh.Options
+		options.JSON = true
+		err := ProduceLines(t.Context(), options, Streams{strings.NewReader(line), &out, &out}, Writing{Topic: "t", Intent: intent})
+		sh.contains(fmt.Sprint(err), want)
 	}
+	const future = `{"key":"k","value":1,"time":"2200-01-01T00:00:00Z"}`
+	produce(future, jsonline.Intent{KeepTime: true}, "line 1 was rejected: timestamp 7258118400000 is not within")
+	// What the topic's configs tell in advance is not sent.
+	produce(future, jsonline.Intent{}, "line 1: timestamp 2200-01-01T00:00:00Z is further in the future")
+	produce(`{"value":1}`, jsonline.Intent{}, "line 1: the record has no key, which a compacted topic requires")
 }
 
 // A topic that the user may not use is not reported as missing.
