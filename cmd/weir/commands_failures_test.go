@@ -57,7 +57,7 @@ var everydayCommands = []everydayCommand{
 	{"topics trim X --before 1", kmsg.DeleteRecords, failOffline, needs("Delete on topic X")},
 	{"topics empty X", kmsg.DeleteRecords, failOffline, needs("Delete on topic X")},
 	{"topics empty X --dry-run", kmsg.ListOffsets, failOffline, needs("Delete on topic X")},
-	{"topics delete X", kmsg.DeleteTopics, outcome{0, "an unknown number of records"}, needs("Delete on topic X")},
+	{"topics delete X", kmsg.DeleteTopics, outcome{0, "an unknown number of offsets"}, needs("Delete on topic X")},
 	{"topics delete X --dry-run", kmsg.ListOffsets, outcome{0, "an unknown number"}, needs("Delete on topic X")},
 	{"topics redrive X --dry-run", kmsg.Fetch, failOffline, needs("Read on topic X")},
 	{"configs X", kmsg.DescribeConfigs, unaffected, needs("DescribeConfigs on topic X")},

@@ -18,7 +18,7 @@ func TestShortCommands(t *testing.T) {
 	}{
 		{"topics create orders --partitions 2 --set cleanup.policy=compact",
 			"SERVER: topic orders created with 2 partitions\n", "", 0},
-		{"topics", "SERVER: 1 topic\n\nTOPIC   PARTITIONS  REPLICAS  RECORDS  PROBLEM\n" +
+		{"topics", "SERVER: 1 topic\n\nTOPIC   PARTITIONS  REPLICAS  OFFSETS  PROBLEM\n" +
 			"orders  2           1         0\n", "", 0},
 		{"configs orders --json", `[
   {
@@ -29,10 +29,10 @@ func TestShortCommands(t *testing.T) {
   }
 ]
 `, "", 0},
-		{"topics list", "SERVER: 1 topic\n\nTOPIC   PARTITIONS  REPLICAS  RECORDS  PROBLEM\n" +
+		{"topics list", "SERVER: 1 topic\n\nTOPIC   PARTITIONS  REPLICAS  OFFSETS  PROBLEM\n" +
 			"orders  2           1         0\n", "", 0},
 		{"topics create list --partitions 1", "SERVER: topic list created with 1 partition\n", "", 0},
-		{"topics ls", "SERVER: 2 topics\n\nTOPIC   PARTITIONS  REPLICAS  RECORDS  PROBLEM\n" +
+		{"topics ls", "SERVER: 2 topics\n\nTOPIC   PARTITIONS  REPLICAS  OFFSETS  PROBLEM\n" +
 			"list    1           1         0\norders  2           1         0\n", "", 0},
 		{"topics list", "SERVER: topic list, 1 partition\n\nPARTITION  LEADER  REPLICAS  IN SYNC  FIRST OFFSET  " +
 			"NEXT OFFSET\n0          1       1         1        0             0\n", "", 0},
@@ -55,8 +55,8 @@ func TestShortCommands(t *testing.T) {
   ]
 }
 `, "", 0},
-		{"topics delete list --dry-run", "SERVER: topic list would be deleted with 0 records\n", "", 0},
-		{"topics delete list", "SERVER: topic list deleted with 0 records\n", "", 0},
+		{"topics delete list --dry-run", "SERVER: topic list would be deleted with 0 offsets\n", "", 0},
+		{"topics delete list", "SERVER: topic list deleted with 0 offsets\n", "", 0},
 		{"topics delete list", "", "weir: topic list does not exist at SERVER: weir topics -b SERVER lists the topics, and weir topics create " +
 			"list -b SERVER creates it\n", 1},
 		{"consume orders -n 0", "", "SERVER: 0 records of topic orders\n", 0},
@@ -89,7 +89,7 @@ func TestShortCommands(t *testing.T) {
 			"weir configs orders -b SERVER\n", 1},
 		{"topics create bad --set x", "", "weir: --set x: use name=value\n", 1},
 		{"__complete topics o", "orders\n:4\n", "Completion ended with directive: ShellCompDirectiveNoFileComp\n", 0},
-		{"topics delete orders", "SERVER: topic orders deleted with 0 records\n", "", 0},
+		{"topics delete orders", "SERVER: topic orders deleted with 0 offsets\n", "", 0},
 	} {
 		args := testenv.Fields(c.line)
 		if args[0] == "__complete" {

@@ -104,7 +104,7 @@ func TestCommands(t *testing.T) {
 	sh.want(sh.run("", consume(Reading{Keys: true})), strings.Repeat("\tone\n\ttwo\nk\tthree\nk\t\xff\n", 2))
 
 	sh.want(sh.session(func(ctx context.Context, s *Session) error { return s.Topics(ctx) }),
-		"SERVER: 1 topic\n\nTOPIC   PARTITIONS  REPLICAS  RECORDS  PROBLEM\norders  1           1         8\n")
+		"SERVER: 1 topic\n\nTOPIC   PARTITIONS  REPLICAS  OFFSETS  PROBLEM\norders  1           1         8\n")
 	sh.want(sh.session(func(ctx context.Context, s *Session) error { return s.Configs(ctx, nil, false) }),
 		"SERVER: 1 config of 1 topic\n\nTOPIC   SETTING       VALUE     FROM\norders  retention.ms  86400000  topic\n")
 	sh.want(sh.session(func(ctx context.Context, s *Session) error {

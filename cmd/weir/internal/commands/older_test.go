@@ -20,7 +20,7 @@ func TestOlderRecords(t *testing.T) {
 	}
 	branch.want(show(), `SERVER: 1 topic
 
-TOPIC   PARTITIONS  REPLICAS  RECORDS  PROBLEM  OLDER RECORDS
+TOPIC   PARTITIONS  REPLICAS  OFFSETS  PROBLEM  OLDER RECORDS
 orders  1           1         4                 from SOURCE, 0% copied
 `)
 	branch.run("5\n", func(ctx context.Context, o Options, s Streams) error { return Produce(ctx, o, s, "orders", false) })

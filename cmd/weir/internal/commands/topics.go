@@ -18,17 +18,18 @@ import (
 	"weir/internal/text/quantity"
 )
 
-// topicRow is a topic in the list. Records counts offsets: compaction and transactions leave fewer
-// records.
+// topicRow is a topic in the list.
 type topicRow struct {
 	Name       string `json:"name"`
 	Partitions int    `json:"partitions"`
 	Replicas   int    `json:"replicas"`
-	Records    int64  `json:"records"` // -1 if it is not known
+	Offsets    int64  `json:"records"` // -1 unless all are known. Scripts and fixtures depend on the name
 	Problem    string `json:"problem,omitempty"`
 	overrides
 	// Older says where the older records lie, if the topic belongs to a branch.
 	Older *client.Older `json:"older,omitempty"`
+
+	count offsetCount
 }
 
 // ShowTopics prints all topics, or the topic that the arguments name. Other tools have the
@@ -85,16 +86,9 @@ func (s *Session) Topics(ctx context.Context) error {
 	for _, t := range topics.Sorted() {
 		r := topicRow{Name: t.Topic, Partitions: len(t.Partitions), Replicas: t.Partitions.NumReplicas(),
 			Problem: client.Problem(t.Partitions), overrides: configs[t.Topic]}
-		unknown := 0
-		for p := range t.Partitions {
-			if first, next := known(starts, t.Topic, p), known(ends, t.Topic, p); first >= 0 && next >= 0 {
-				r.Records += max(0, next-first)
-			} else {
-				unknown++
-			}
-		}
-		if unknown > 0 {
-			r.Records, r.Problem = -1, cmp.Or(r.Problem, quantity.Of(unknown, "partition")+" with unknown offsets")
+		r.count = countOffsets(t, starts, ends)
+		if r.Offsets = r.count.sum; r.count.unknown > 0 {
+			r.Offsets, r.Problem = -1, cmp.Or(r.Problem, quantity.Of(r.count.unknown, "partition")+" with unknown offsets")
 		}
 		if o, ok := older[t.Topic]; ok {
 			r.Older = &o
@@ -105,13 +99,13 @@ func (s *Session) Topics(ctx context.Context) error {
 		defer s.warnOffline(ctx)
 	}
 	t := table{title: s.Server + ": " + quantity.Of(len(rows), "topic"), columns: []string{"TOPIC", "PARTITIONS", "REPLICAS",
-		"RECORDS", "PROBLEM"},
+		"OFFSETS", "PROBLEM"},
 		values: rows, bad: func(row []string) bool { return row[4] != "" }}
 	if len(older) > 0 {
 		t.columns = append(t.columns, "OLDER RECORDS")
 	}
 	for _, r := range rows {
-		row := []string{r.Name, strconv.Itoa(r.Partitions), strconv.Itoa(r.Replicas), offsetText(r.Records), r.Problem}
+		row := []string{r.Name, strconv.Itoa(r.Partitions), strconv.Itoa(r.Replicas), r.count.String(), r.Problem}
 		if r.Older != nil {
 			row = append(row, r.Older.String())
 		}
@@ -122,6 +116,25 @@ func (s *Session) Topics(ctx context.Context) error {
 	}
 	return errors.Join(s.print(t), unread)
 }
+
+// offsetCount is the number of offsets in a topic. Compaction and transactions leave fewer records.
+type offsetCount struct {
+	sum     int64
+	unknown int // partitions that the sum lacks
+}
+
+func countOffsets(t kadm.TopicDetail, starts, ends kadm.ListedOffsets) (c offsetCount) {
+	for p := range t.Partitions {
+		if first, next := known(starts, t.Topic, p), known(ends, t.Topic, p); first >= 0 && next >= 0 {
+			c.sum += max(0, next-first)
+		} else {
+			c.unknown++
+		}
+	}
+	return c
+}
+
+func (c offsetCount) String() string { return client.FormatLag(c.sum, c.unknown == 0, offsetText) }
 
 // known returns an offset, or -1 if it is not known.
 func known(all kadm.ListedOffsets, topic string, partition int32) int64 {

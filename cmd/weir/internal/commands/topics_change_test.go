@@ -39,7 +39,7 @@ func TestChangeTopics(t *testing.T) {
 		{func(ctx context.Context, s *Session) error { return s.Trim(ctx, "copy", nil, "0") },
 			"SERVER: 0 records of topic copy deleted\n"},
 		{func(ctx context.Context, s *Session) error { return s.EmptyTopics(ctx, []string{"copy", "orders"}) },
-			"SERVER: 3 records of topic copy deleted\n\nPARTITION  DELETED  FIRST OFFSET\nP          3        3\n" +
+			"SERVER: up to 3 records of topic copy deleted\n\nPARTITION  DELETED  FIRST OFFSET\nP          3        3\n" +
 				"SERVER: 0 records of topic orders deleted\n"},
 	} {
 		// The client chooses the partition of records without a key.
@@ -114,9 +114,9 @@ func TestDryRun(t *testing.T) {
 		dry, really string
 	}{
 		{func(ctx context.Context, s *Session) error { return s.Trim(ctx, "t", nil, "1") },
-			"SERVER: 2 records of topic t would be deleted" + rows, "SERVER: 2 records of topic t deleted" + rows},
+			"SERVER: up to 2 records of topic t would be deleted" + rows, "SERVER: up to 2 records of topic t deleted" + rows},
 		{func(ctx context.Context, s *Session) error { return s.DeleteTopics(ctx, []string{"t"}) },
-			"SERVER: topic t would be deleted with 4 records\n", "SERVER: topic t deleted with 4 records\n"},
+			"SERVER: topic t would be deleted with 4 offsets\n", "SERVER: topic t deleted with 4 offsets\n"},
 	} {
 		sh.DryRun = true
 		sh.want(sh.session(c.do), c.dry)

@@ -20,7 +20,7 @@ import (
 	"weir/internal/text/quantity"
 )
 
-// DeleteTopics deletes topics, and prints the number of records in each topic. With DryRun, it only
+// DeleteTopics deletes topics, and prints the number of offsets in each topic. With DryRun, it only
 // prints the numbers.
 func (s *Session) DeleteTopics(ctx context.Context, names []string) error {
 	if err := s.guardInternal(ctx, ifDeleted, names...); err != nil {
@@ -30,7 +30,7 @@ func (s *Session) DeleteTopics(ctx context.Context, names []string) error {
 }
 
 func (s *Session) deleteTopics(ctx context.Context, names []string) error {
-	records := s.countRecords(ctx, names)
+	counts := s.readOffsetCounts(ctx, names)
 	var failed []error
 	if s.DryRun {
 		if s.isDeletionDisabled(ctx) {
@@ -45,7 +45,7 @@ func (s *Session) deleteTopics(ctx context.Context, names []string) error {
 			} else if err := s.checkDeletion(ctx, name); err != nil {
 				failed = append(failed, fmt.Errorf("topic %s would not be deleted: %w", name,
 					s.denied(err, "Delete on topic "+name)))
-			} else if err := s.showDeletion(name, records); err != nil {
+			} else if err := s.showDeletion(name, counts); err != nil {
 				return err
 			}
 		}
@@ -63,7 +63,7 @@ func (s *Session) deleteTopics(ctx context.Context, names []string) error {
 			failed = append(failed, fmt.Errorf("cannot delete topic %s: %w", r.Topic,
 				s.denied(reason(r.Err, r.ErrMessage), "Delete on topic "+r.Topic)))
 		default:
-			failed = append(failed, s.showDeletion(r.Topic, records))
+			failed = append(failed, s.showDeletion(r.Topic, counts))
 		}
 	}
 	return errors.Join(failed...)
@@ -118,9 +118,8 @@ func (s *Session) checkDeletion(ctx context.Context, topic string) error {
 	return nil
 }
 
-// countRecords returns the number of records of each topic. It leaves out topics with a partition
-// whose offsets are not known.
-func (s *Session) countRecords(ctx context.Context, names []string) map[string]int64 {
+// readOffsetCounts leaves out the topics whose partitions are not known.
+func (s *Session) readOffsetCounts(ctx context.Context, names []string) map[string]offsetCount {
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
 	topics, err := s.admin.ListTopics(ctx, names...)
@@ -131,29 +130,25 @@ func (s *Session) countRecords(ctx context.Context, names []string) map[string]i
 	if err != nil {
 		return nil
 	}
-	records := map[string]int64{}
+	counts := map[string]offsetCount{}
 	for name, t := range topics {
-		sum, complete := int64(0), t.Err == nil
-		for p := range t.Partitions {
-			first, next := known(starts, name, p), known(ends, name, p)
-			complete = complete && first >= 0 && next >= 0
-			sum += max(0, next-first)
-		}
-		if complete {
-			records[name] = sum
+		if t.Err == nil {
+			counts[name] = countOffsets(t, starts, ends)
 		}
 	}
-	return records
+	return counts
 }
 
-// showDeletion prints the number of records of a deleted topic. With DryRun, the topic still
+// showDeletion prints the number of offsets of a deleted topic. With DryRun, the topic still
 // exists.
-func (s *Session) showDeletion(topic string, records map[string]int64) error {
+func (s *Session) showDeletion(topic string, counts map[string]offsetCount) error {
 	values := map[string]any{"deleted": topic, "records": nil}
-	text := "an unknown number of records"
-	if n, ok := records[topic]; ok {
-		values["records"] = n
-		text = quantity.Of(n, "record")
+	text := "an unknown number of offsets"
+	switch n, ok := counts[topic]; {
+	case ok && n.unknown == 0:
+		values["records"], text = n.sum, quantity.Of(n.sum, "offset")
+	case n.sum > 0:
+		text = "at least " + quantity.Of(n.sum, "offset")
 	}
 	return s.done(s.markDryRun(values), "%s: topic %s %s with %s", s.Server, topic, s.did("deleted"), text)
 }
@@ -264,7 +259,11 @@ func (s *Session) trim(ctx context.Context, topic string, chosen []int32, limit 
 				strconv.FormatInt(row.First, 10)})
 		}
 	}
-	t.title = fmt.Sprintf("%s: %s of topic %s %s", s.Server, quantity.Of(deleted, "record"), topic, s.did("deleted"))
+	amount := quantity.Of(deleted, "record")
+	if deleted > 0 { // not every offset has a record
+		amount = "up to " + amount
+	}
+	t.title = fmt.Sprintf("%s: %s of topic %s %s", s.Server, amount, topic, s.did("deleted"))
 	t.values = s.markDryRun(map[string]any{"name": topic, "deleted": deleted, "partitions": rows})
 	if len(rows) > 0 {
 		if err := s.print(t); err != nil {

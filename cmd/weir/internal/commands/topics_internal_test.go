@@ -48,7 +48,7 @@ func TestInternalTopicsNeedFlag(t *testing.T) {
 		sh.contains(sh.try("", grow), "error: nothing was changed", c.grown, "--allow-internal")
 		if !strings.HasPrefix(topic, "__") {
 			sh.contains(allowed.session(grow), "59 of them new")
-			sh.contains(allowed.session(remove(topic)), "deleted with 1 record")
+			sh.contains(allowed.session(remove(topic)), "deleted with 1 offset")
 			sh.contains(sh.try("", remove(topic)), "does not exist")
 		}
 	}
@@ -56,5 +56,5 @@ func TestInternalTopicsNeedFlag(t *testing.T) {
 		sh.contains(sh.try("", remove(topic)), "--allow-internal")
 	}
 	sh.contains(allowed.session(remove("__consumer_offsets")), "deleted")
-	sh.contains(sh.session(remove("orders")), "deleted with 1 record")
+	sh.contains(sh.session(remove("orders")), "deleted with 1 offset")
 }
