@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"time"
 	"unicode/utf8"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -23,13 +24,17 @@ const (
 	registryUser = "schema.registry.basic.auth.user.info"
 )
 
+// registryTimeout limits a request to a registry of another process. It is less than patience, so that a page
+// can still say which of its servers does not respond.
+const registryTimeout = 10 * time.Second
+
 // newRegistry returns the client for the registry of these settings, nil if they name none.
 func newRegistry(config Config) *records.Registry {
 	if config.Registry != nil {
 		return records.New(remote.Config{URLs: []string{"http://localhost"}, Location: "this broker", Log: config.Log})
 	}
 	p := config.Client
-	c := remote.Config{User: p[registryUser], Transport: config.schemasTransport, Log: config.Log}
+	c := remote.Config{User: p[registryUser], Transport: config.schemasTransport, Log: config.Log, Timeout: registryTimeout}
 	for url := range strings.SplitSeq(p[registryURL], ",") {
 		if url = strings.TrimSpace(url); url != "" {
 			c.URLs = append(c.URLs, url)

@@ -32,7 +32,7 @@ func (s *setup) submit(path string, want int, old, edited string, set ...string)
 	s.Helper()
 	var fields []string
 	page := s.source(path, 200)
-	for _, pattern := range []string{`<input name="([^"]+)"[^>]*? value="([^"]*)"`, `<textarea name="([^"]+)"[^>]*>([^<]*)`,
+	for _, pattern := range []string{`<input name="([^"]+)"[^>]*? value="([^"]*)"`, `<textarea name="([^"]+)"[^>]*>\n?([^<]*)`,
 		`<select name="([^"]+)">.*?<option value="([^"]*)" selected`} {
 		for _, m := range regexp.MustCompile(pattern).FindAllStringSubmatch(page, -1) {
 			fields = append(fields, m[1], strings.ReplaceAll(strings.ReplaceAll(html.UnescapeString(m[2]), old, edited), "\n", "\r\n"))
@@ -146,7 +146,7 @@ func TestSchemaIDInHeader(t *testing.T) {
 	const path = "/topics/a/produce?from=0/0"
 	s.submit(path, 200, "a cup of green ", "")
 	s.stored("a", "0/1", nil, []byte("\x06tea"), r.Headers...)
-	s.submit(path, 200, "", "", "value-is", "", "value", "plain")
+	s.submit(path, 200, "", "", "value-is", "", "value", "plain", "verbatim", "1")
 	s.stored("a", "0/2", nil, []byte("plain"))
 	s.contains(s.submit(path, 422, "", "", "headers", ""), "Header __value_schema_id specifies the schema")
 }
@@ -169,6 +169,16 @@ func TestSchemaFile(t *testing.T) {
 	s.submit("/topics/a/produce", 200, "", "", "value", `{"reason":"x"}`)
 	s.stored("a", "0/2", nil, []byte("\x12\x01x"))
 	s.lacks(s.source("/topics/a/produce", 200), "Placed", "schema is unknown")
+	s.contains(s.post("/topics/a/produce", 422, "value", `{"reason":"x"}`), "is not encoded with the schema file of topic a")
+	s.importText("a", s.source("/topics/a/file", 200))
+
+	s.create("b", 1)
+	s.contains(s.source("/topics/b/produce?topic=a", 200), "reason")
+	if _, err := s.admin.DeleteTopic(t.Context(), "a"); err != nil {
+		t.Fatal(err)
+	}
+	s.awaitText("/topics/b/produce?topic=a", "Topic a does not exist")
+	s.lacks(s.source("/topics/b/produce?topic=a", 200), "reason")
 }
 
 // The form indents JSON, which must not move the key to another partition.
@@ -203,9 +213,11 @@ func TestFormsRejectFieldsToEncrypt(t *testing.T) {
 	s := startWith(t, client.Properties{"schema.registry.url": registry.URL})
 	s.create("orders", 1)
 	s.produce(&kgo.Record{Topic: "orders", Value: []byte("\x00\x00\x00\x00\x01\x04\x04\xe2\x02\x0ccipher")})
-	const rejected = "would store it in plaintext"
-	s.contains(s.submit("/topics/orders/produce", 422, "", "", "value", `{"amount": 1, "note": "4111"}`), rejected, "violate them: positive")
-	s.contains(s.submit("/topics/orders/produce?from=0/0", 422, "cipher", "4111"), rejected)
-	s.contains(s.submit("/topics/orders/produce?from=0/0", 200, "12.50", "12.51"), "was produced. Its schema has conditions")
+	const rejected, ignore = "would store it in plaintext", "value-ignore-rules"
+	s.contains(s.submit("/topics/orders/produce?from=0/0", 422, "12.50", "12.51"), "violate them: positive. Choose “Ignore the schema's rules”.")
+	s.lacks(s.submit("/topics/orders/produce?from=0/0", 200, "", ""), "Its schema has conditions")
+	s.contains(s.submit("/topics/orders/produce", 422, "", "", "value", `{"amount": 1, "note": "4111"}`, ignore, "1"), rejected, "violate them: positive")
+	s.contains(s.submit("/topics/orders/produce?from=0/0", 422, "cipher", "4111", ignore, "1"), rejected)
+	s.contains(s.submit("/topics/orders/produce?from=0/0", 200, "12.50", "12.51", ignore, "1"), "was produced. Its schema has conditions")
 	s.contains(s.send("write", 1, `{"value":{"amount":1,"note":"4111"},"valueSchema":1}`).Mistake, "violate them: positive", "--ignore-rules")
 }

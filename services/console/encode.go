@@ -5,6 +5,8 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
+	"net/http"
 	"net/url"
 	"slices"
 	"strings"
@@ -12,6 +14,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"weir/client/jsonline"
+	"weir/internal/text/doubt"
 	"weir/schema/records"
 	"weir/schema/serde"
 )
@@ -25,16 +29,18 @@ var schemaWait = 3 * time.Second
 // schemaChoice is the schema with which a form writes a key or a value.
 type schemaChoice struct {
 	ref      records.Ref
+	topic    string // whose schema file or registry context ref refers to
 	subject  string // "" for the copied record's schema
 	original []byte // the JSON of the copied record, if it has the same schema and message type
 }
 
 // chooseSchema returns the latest schema of the typed subject, or else the schema of the record that is
-// copied, or else the topic's. old is empty, except for its topic, if nothing is copied.
+// copied, or else the destination's. old is empty, except for its topic, if nothing is copied.
 func (c *cluster) chooseSchema(
 	ctx context.Context, typed url.Values, old *kgo.Record, p records.Part,
 ) (choice schemaChoice, err error) {
 	codec := c.records.codec
+	choice.topic = old.Topic
 	subject, message := strings.TrimSpace(typed.Get(p.String()+"-subject")), typed.Get(p.String()+"-message")
 	if subject == "" && codec.Has(old, p) {
 		found, err := codec.Decode(ctx, old, p)
@@ -47,14 +53,21 @@ func (c *cluster) chooseSchema(
 		}
 		if ref, ok := records.Find(old, p); ok && !records.MayBeLong(old, p) { // the user repairs the record
 			ref.Message = message
-			return schemaChoice{ref: ref}, nil
+			return schemaChoice{ref: ref, topic: old.Topic}, nil
 		}
 	}
-	choice.subject = cmp.Or(subject, p.Subject(old.Topic))
-	if choice.subject != p.Subject(old.Topic) {
+	if choice.topic = destinationOf(typed, old); choice.topic != old.Topic {
+		if _, err := c.topic(ctx, choice.topic); err != nil { // its schema file is for users who may describe it
+			return choice, err
+		}
+	}
+	own := p.Subject(choice.topic)
+	if choice.subject = cmp.Or(subject, own); choice.subject != p.Subject(old.Topic) {
 		if err := c.maySeeSubject(ctx, choice.subject); err != nil {
 			return choice, err
 		}
+	}
+	if choice.subject != own {
 		codec.Files = nil // nothing in a record could refer to the file of another topic
 	}
 	choice.ref, err = codec.Latest(ctx, choice.subject)
@@ -68,9 +81,14 @@ func (c *cluster) chooseSchema(
 // explainSchemaError returns an error about a chosen schema as that of a page.
 func (c *cluster) explainSchemaError(choice schemaChoice, p records.Part, err error) error {
 	if mismatch, ok := errors.AsType[*records.Mismatch](err); ok {
-		return invalid("The %s does not match %s: %s", p, mismatch.Ref, sentence(mismatch.Err.Error()))
+		// The cause can begin with the name of a type, which must keep its case.
+		return invalid("%s", sentence(fmt.Sprintf("the %s does not match %s: %v", p, mismatch.Ref, mismatch.Err)))
 	}
 	switch {
+	case errors.As(err, new(*doubt.Error)):
+		return explainFormRule(err)
+	case errors.Is(err, context.DeadlineExceeded):
+		return &failure{http.StatusBadGateway, "The schema registry does not respond: timed out."}
 	case errors.Is(err, serde.ErrPlaintext):
 		return invalid("The %s cannot be encoded: %s. Use the application's serializer, or weir produce --ignore-encrypt-rules.",
 			p, safeText(err.Error()))
@@ -89,6 +107,15 @@ func (c *cluster) encodeTyped(ctx context.Context, typed url.Values, old, record
 	if err == nil && isBareString(string(text)) {
 		text, err = json.Marshal(string(text))
 	}
+	isUnedited := choice.original != nil && string(text) == typedJSON(choice.original)
+	if err == nil && !isUnedited {
+		parser := jsonline.Parser{Codec: c.records.codec}
+		parser.IgnoreRules = typed.Get(p.String()+"-ignore-rules") != ""
+		err = parser.CheckSchema(ctx, choice.topic, p, choice.ref)
+	}
+	// The schema belongs to the topic that it was found for.
+	defer func(destination string) { record.Topic = destination }(record.Topic)
+	record.Topic = choice.topic
 	switch {
 	case err != nil:
 	case choice.original != nil:
@@ -98,7 +125,7 @@ func (c *cluster) encodeTyped(ctx context.Context, typed url.Values, old, record
 			return invalid("Header %s specifies the schema of the %s. Leave it as it was, or choose a subject.",
 				p.Header(), p)
 		}
-		if string(text) != typedJSON(choice.original) {
+		if !isUnedited {
 			err = c.records.codec.Edit(ctx, record, p, text)
 		}
 	default:
@@ -128,7 +155,7 @@ func (c *cluster) offerSchema(ctx context.Context, typed url.Values, old *kgo.Re
 			offer.Name = "the latest schema of " + choice.subject
 		}
 		var d records.Description
-		d, err = c.records.codec.Describe(ctx, old.Topic, p, choice.ref)
+		d, err = c.records.codec.Describe(ctx, choice.topic, p, choice.ref)
 		offer.Messages, offer.Message, offer.Sample = d.Messages, d.Message, string(indented(d.Sample))
 		if d.Warning != "" {
 			offer.Warning = sentence(d.Warning)

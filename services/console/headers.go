@@ -59,6 +59,9 @@ func parseHeaders(text string, escaped bool) (headers []kgo.RecordHeader, err er
 	if err != nil {
 		return nil, err
 	}
+	if err := checkSeparators(text); err != nil {
+		return nil, err
+	}
 	for _, line := range lines {
 		name, value := []byte(line[0]), []byte(line[1])
 		if escaped {
@@ -72,6 +75,21 @@ func parseHeaders(text string, escaped bool) (headers []kgo.RecordHeader, err er
 		headers = append(headers, kgo.RecordHeader{Key: string(name), Value: value})
 	}
 	return headers, nil
+}
+
+// checkSeparators rejects a line whose name can end at a colon or at a later equals sign, as in url:/?a=b
+// and ns:key=value.
+func checkSeparators(text string) error {
+	for line := range strings.Lines(text) {
+		line = strings.TrimRight(line, "\r\n")
+		name, value, ok := client.CutHeader(line)
+		if ok && line[len(name)] == '=' && strings.Contains(name, ":") {
+			short, rest, _ := strings.Cut(line, ":")
+			return invalid("The header “%s” is ambiguous. Put a colon and a space after its name: “%s: %s” or “%s: %s”.",
+				line, short, rest, name, value)
+		}
+	}
+	return nil
 }
 
 func unescapeHeader(text string) ([]byte, error) {

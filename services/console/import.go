@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"weir/client"
@@ -22,7 +23,6 @@ import (
 	"weir/client/producer"
 	"weir/internal/net/httpmemory"
 	"weir/internal/report/partitioner"
-	"weir/internal/text/doubt"
 	"weir/internal/text/textfile"
 	"weir/schema/recordjson"
 	"weir/schema/serde"
@@ -39,7 +39,8 @@ const (
 // a part at a time, first to check all records, then to write them.
 type importPage struct {
 	topicFrame
-	Write string // the command that writes a file
+	Write   string // the command that writes a file
+	Schemas bool   // the topic may have a schema
 }
 
 func (s *Console) showImport(k *cluster, r *http.Request) (*page, error) {
@@ -48,7 +49,7 @@ func (s *Console) showImport(k *cluster, r *http.Request) (*page, error) {
 		return nil, err
 	}
 	return &page{Template: "import", Title: "Produce to " + t.Topic, Section: "topics",
-		Data: importPage{frame(t, "produce"), s.shell("produce --json " + t.Topic)}}, nil
+		Data: importPage{frame(t, "produce"), s.shell("produce --json " + t.Topic), k.knowsSchemas()}}, nil
 }
 
 // importedLines is the response to a part of a file.
@@ -99,13 +100,23 @@ type importPart struct {
 	isFirst, isLast bool
 	isResumed       bool
 	intent          jsonline.Intent
+	isReadable      bool // JSON that names no schema is encoded with the topic's
+	isVerbatim      bool // data without a schema is written although the topic has one
 	policy          client.TopicPolicy
 	records         []*kgo.Record
 	numbers         []int // the line of each record, or its element in an array
 }
 
+// unit returns what the numbers of the records count.
+func (p *importPart) unit() string {
+	if p.At.Element > 0 {
+		return "element"
+	}
+	return "line"
+}
+
 func newImportPart(query url.Values) (*importPart, error) {
-	p := &importPart{isLast: !query.Has("more"),
+	p := &importPart{isLast: !query.Has("more"), isReadable: query.Has("readable"), isVerbatim: query.Has("verbatim"),
 		intent: jsonline.Intent{CurrentTime: query.Has("current-time"), KeepTime: query.Has("keep-time")}}
 	if resume := query.Get("resume"); resume != "" {
 		if err := json.Unmarshal([]byte(resume), &p.importState); err != nil {
@@ -165,25 +176,22 @@ func (c *cluster) placePart(ctx context.Context, t kadm.TopicDetail, p *importPa
 		return nil
 	}
 	text := p.Misfit + ". To choose another, use weir produce --json --partitioner"
-	if slices.ContainsFunc(p.records, func(r *kgo.Record) bool { return r.Key != nil && p.policy.MayReplace(r) }) {
-		return errors.New(text)
+	if i := slices.IndexFunc(p.records, func(r *kgo.Record) bool { return r.Key != nil && p.policy.MayReplace(r) }); i >= 0 {
+		return fmt.Errorf("%s %d: %s", p.unit(), p.numbers[i], text)
 	}
 	result.Warnings["partitioner"] = sentence(text)
 	return nil
 }
 
-// adviseImport replaces the flags of a doubt with the form's checkboxes, or else with the command that has them.
-func adviseImport(d *doubt.Error) error {
-	if d.Choices[0].Flag == "--current-time" {
-		return errors.New(d.Problem + ". Choose “Use the current time” or “Keep old timestamps”")
-	}
-	return fmt.Errorf("%s. Correct the file, or use weir produce --json %s", d.Problem, d.Choices[0].Flag)
-}
-
 // parsePart parses the complete records in body, up to the first mistake.
 func (c *cluster) parsePart(ctx context.Context, topic string, p *importPart, body []byte, result *importedLines) (err error) {
 	p.policy = c.PolicyOf(ctx, topic)
-	parser := jsonline.Parser{Codec: c.records.codec, Intent: p.intent,
+	rules := c.readWriteRules(ctx, ctx, topic, p.isReadable || p.isVerbatim)
+	if !rules.limits.IsKnown {
+		result.Warnings["limits"] = "The topic's configs cannot be read, so the sizes, timestamps and keys are not " +
+			"checked against them. The brokers may reject a record after others are written."
+	}
+	parser := jsonline.Parser{Codec: c.records.codec, Intent: p.intent, EncodeAll: p.isReadable, Readable: p.isReadable,
 		Retention: p.policy.Retention, IsRetentionUnknown: p.policy.IsUnknown,
 		Warn: func(kind, text string) { result.Warnings[kind] = sentence(fmt.Sprintf("%s: %s", p.At, text)) }}
 	if !p.isResumed {
@@ -206,17 +214,16 @@ func (c *cluster) parsePart(ctx context.Context, topic string, p *importPart, bo
 		if err == nil {
 			_, err = parser.ParseRecord(ctx, text, record)
 		}
-		switch d, isDoubt := errors.AsType[*doubt.Error](err); {
-		case isDoubt:
-			err = adviseImport(d)
+		if err == nil {
+			err = rules.check(ctx, record)
+		}
+		switch err = adviseControls(err, importControls, "Correct the file, or use weir produce --json"); {
 		case errors.Is(err, recordjson.ErrNotRecord):
 			err = fmt.Errorf("%w. To produce each line as a value, use weir produce %s", err, topic)
 		case errors.Is(err, jsonline.ErrNoEncoder):
 			err = fmt.Errorf("%w, and this console has no schema registry configured", err)
 		case errors.Is(err, serde.ErrPlaintext):
 			err = fmt.Errorf("%w. Use the application's serializer, or weir produce --ignore-encrypt-rules", err)
-		case err == nil && p.policy.Compacted && record.Key == nil:
-			err = errors.New("the record has no key, which a compacted topic requires")
 		}
 		if err != nil {
 			return fmt.Errorf("%s: %s", p.At, err.Error()) // not wrapped: the page would show only the cause
@@ -228,10 +235,7 @@ func (c *cluster) parsePart(ctx context.Context, topic string, p *importPart, bo
 
 // writePart writes the records of a part. All earlier parts have been acknowledged.
 func (c *cluster) writePart(ctx context.Context, p *importPart, result *importedLines) error {
-	outcome := jsonline.Outcome{Unit: "line"}
-	if p.At.Element > 0 {
-		outcome.Unit = "element"
-	}
+	outcome := jsonline.Outcome{Unit: p.unit()}
 	for _, number := range p.numbers {
 		outcome.Sent(number)
 	}
@@ -251,11 +255,16 @@ func (c *cluster) writePart(ctx context.Context, p *importPart, result *imported
 	if client.IsDenied(err) {
 		return err
 	}
-	record, blamed := p.records[slices.Index(p.numbers, number)], outcome.Blame()
 	if producer.IsTooLarge(err) { // the writer has tried this record alone
-		blamed = fmt.Sprintf("%s %d", outcome.Unit, number)
+		return fmt.Errorf("%s %d: the record is too large for the topic. Raise its max.message.bytes, or shorten "+
+			"the record", outcome.Unit, number)
 	}
-	return fmt.Errorf("%s: %s", blamed, cause(c.ProduceError(record, err)).Error())
+	if errors.Is(err, kerr.InvalidTimestamp) {
+		return fmt.Errorf("%s: a timestamp is further from the current time than the topic allows. Choose %s",
+			outcome.Blame(), importControls["--current-time"])
+	}
+	record := p.records[slices.Index(p.numbers, number)]
+	return fmt.Errorf("%s: %s", outcome.Blame(), cause(c.ProduceError(record, err)).Error())
 }
 
 // drawImported returns the rows of a table with the first records.

@@ -72,8 +72,7 @@ func TestRefusedImport(t *testing.T) {
 		large += rand.Text()
 	}
 	refused := s.send("write", 5, `{"value":"small"}`+"\n"+`{"value":"`+large+`"}`)
-	if !strings.HasPrefix(refused.Mistake, "line 6: ") || len(refused.Report) != 3 ||
-		!strings.HasSuffix(refused.Report[1], "6") {
+	if !strings.HasPrefix(refused.Mistake, "line 6: the record is too large") || refused.Records != 0 {
 		t.Errorf("a large record: %+v", refused)
 	}
 	s.post("/users/new", 200, "name", "bob", "password", "hush")
@@ -83,6 +82,17 @@ func TestRefusedImport(t *testing.T) {
 	if denied := bob.send("write", 1, `{"value":"x"}`); denied.Records != 0 || denied.Mistake != "Your user lacks Write on the topic." {
 		t.Errorf("without the permission: %+v", denied)
 	}
+	// Without DescribeConfigs, only the broker knows the limits.
+	s.post("/acls", 200, "permission", "allow", "principal", "bob", "operation", "write", "resource", "topic",
+		"name", "orders", "pattern", "literal")
+	lines := `{"value":"small"}` + "\n" + `{"value":"` + large + `"}`
+	s.contains(bob.send("check", 5, lines).Warnings["limits"], "cannot be read")
+	refused = bob.send("write", 5, lines)
+	if !strings.HasPrefix(refused.Mistake, "line 6: the record is too large") || len(refused.Report) != 3 ||
+		!strings.HasSuffix(refused.Report[1], "6") {
+		t.Errorf("a large record that was not checked: %+v", refused)
+	}
+	s.contains(bob.send("write", 5, `{"value":1,"time":"2200-01-01T00:00:00Z"}`).Mistake, "line 5: a timestamp is further")
 	readOnly := show(t, Config{Client: loginAs("admin"), ReadOnly: true}, s.brokers()...)
 	readOnly.contains(readOnly.get("/topics/orders/import", 403), "This console is read-only")
 }

@@ -12,7 +12,6 @@ import (
 	"math/rand/v2"
 	"net/http"
 	"net/url"
-	"slices"
 	"strings"
 	"time"
 	"unicode/utf8"
@@ -36,6 +35,7 @@ type producePage struct {
 	Subjects []string
 	Escaped  bool // see typedHeaders
 	Registry bool // a subject can be chosen
+	Schemas  bool // the topic may have a schema
 }
 
 // Serializers returns the formats of Kafka's built-in serializers.
@@ -64,11 +64,12 @@ func (s *Console) newRecord(k *cluster, r *http.Request, f form) (*page, error) 
 		if f.Values = (url.Values{}); query.Get("from") != "" {
 			f.Values = k.records.typedRecord(r.Context(), old)
 		}
-		for _, name := range []string{"key-subject", "key-message", "value-subject", "value-message"} {
+		for _, name := range []string{"topic", "key-subject", "key-message", "value-subject", "value-message"} {
 			f.Values.Set(name, query.Get(name))
 		}
 	}
-	p := producePage{form: f, topicFrame: frame(t, "produce"), From: query.Get("from"), Registry: k.schemas != nil}
+	p := producePage{form: f, topicFrame: frame(t, "produce"), From: query.Get("from"), Registry: k.schemas != nil,
+		Schemas: k.knowsSchemas()}
 	_, p.Escaped = typedHeaders(old.Headers)
 	ctx, cancel := context.WithTimeout(r.Context(), schemaWait)
 	defer cancel()
@@ -125,6 +126,8 @@ func (c *decoder) typedRecord(ctx context.Context, r *kgo.Record) url.Values {
 		} else if fitsField(data, name == "value") {
 			v.Set(name, string(data))
 			if isJSON(data) {
+				text, _ := visibleJSON(data, math.MaxInt)
+				v.Set(name, text)
 				v.Set(name+"-is", "json")
 			}
 		} else {
@@ -145,13 +148,12 @@ func typedJSON(data []byte) string {
 	return text
 }
 
-// fitsField reports whether a browser sends data back as it is. Fields for one line lose line
-// breaks, and others the first one.
+// fitsField reports whether a browser sends data back as it is. Fields for one line lose line breaks.
 func fitsField(data []byte, lines bool) bool {
 	if !utf8.Valid(data) || bytes.ContainsAny(data, "\r\x00") {
 		return false
 	}
-	return !bytes.HasPrefix(data, []byte("\n")) && (lines || !bytes.Contains(data, []byte("\n")))
+	return lines || !bytes.Contains(data, []byte("\n"))
 }
 
 // typedText returns a field of a form. Browsers send each line break as two characters.
@@ -194,18 +196,28 @@ func setBytes(r *kgo.Record, p records.Part, data []byte) {
 	}
 }
 
+// destinationOf returns the topic that a form writes to. That of a copy can differ from the original's.
+func destinationOf(typed url.Values, old *kgo.Record) string {
+	return cmp.Or(strings.TrimSpace(typed.Get("topic")), old.Topic)
+}
+
 // readRecord returns the record that was typed. What the user has not edited keeps the bytes of old.
 func (c *cluster) readRecord(ctx context.Context, typed url.Values, old *kgo.Record) (_ *kgo.Record, err error) {
-	record := &kgo.Record{Topic: old.Topic}
+	record, shown := &kgo.Record{Topic: destinationOf(typed, old)}, c.records.typedRecord(ctx, old)
 	_, escaped := typedHeaders(old.Headers)
 	if record.Headers, err = parseHeaders(typedText(typed, "headers"), escaped); err != nil {
 		return nil, err
 	}
 	for _, p := range keyAndValue {
 		name := p.String()
+		isUnedited := typedText(typed, name) == shown.Get(name)
 		var data []byte
 		switch {
 		case p == records.Value && typed.Get("null") != "":
+			if !isUnedited && typed.Get(name) != "" {
+				return nil, invalid("The form has both a value and “Null value”. Clear the value to produce a " +
+					"tombstone, or untick “Null value” to produce the value.")
+			}
 		case p == records.Key && typed.Get(name) == "":
 			if len(old.Key) == 0 {
 				data = old.Key // null and empty look the same in the form
@@ -215,6 +227,8 @@ func (c *cluster) readRecord(ctx context.Context, typed url.Values, old *kgo.Rec
 				return nil, err
 			}
 			continue
+		case isUnedited && isJSON(p.Of(old)) && typed.Get(name+"-is") == "json":
+			data = p.Of(old) // the form shows characters in place of their escapes
 		default:
 			if data, err = typedBytes(typed, name); err != nil {
 				return nil, err
@@ -236,19 +250,20 @@ func (s *Console) produce(k *cluster, r *http.Request) (string, error) {
 	if err != nil {
 		return "", invalid("Cannot read the record to copy. %s", sentence(cause(err).Error()))
 	}
-	record, err := k.readRecord(r.Context(), r.PostForm, old)
+	t, err := k.topic(r.Context(), destinationOf(r.PostForm, old))
 	if err != nil {
 		return "", err
 	}
-	name := strings.TrimSpace(r.PostFormValue("topic"))
-	if name == "" {
-		name = r.PathValue("topic")
-	}
-	t, err := k.topic(r.Context(), name)
+	registryCtx, cancel := context.WithTimeout(r.Context(), 2*schemaWait) // leaves time to show the form again
+	defer cancel()
+	record, err := k.readRecord(registryCtx, r.PostForm, old)
 	if err != nil {
 		return "", err
 	}
-	record.Topic = t.Topic
+	rules := k.readWriteRules(r.Context(), registryCtx, t.Topic, r.PostFormValue("verbatim") != "")
+	if err := rules.check(r.Context(), record); err != nil {
+		return "", explainFormRule(err)
+	}
 	partition, err := whole(r, "partition", "The partition", -1)
 	if err != nil {
 		return "", err
@@ -283,12 +298,15 @@ func (s *Console) produce(k *cluster, r *http.Request) (string, error) {
 			done += "&done=fits-" + string(better)
 		}
 	}
-	if slices.ContainsFunc(keyAndValue, func(p records.Part) bool {
-		return p.Of(record) != nil && r.PostFormValue(p.String()+"-is") == typedAsJSON && k.offerSchema(ctx, r.PostForm, old, p).Warning != ""
-	}) {
+	if r.PostFormValue("key-ignore-rules")+r.PostFormValue("value-ignore-rules") != "" {
 		done += "&done=rules"
 	}
 	return fmt.Sprintf("/topics/%s/%d/%d?done=%s", t.Topic, record.Partition, record.Offset, done), nil
+}
+
+// explainFormRule returns the error of a form whose record breaks a rule of weir produce.
+func explainFormRule(err error) error {
+	return invalid("%s", sentence(adviseControls(err, formControls, "Use weir produce").Error()))
 }
 
 // describePartitioner returns a sentence about a partitioner, or "" for the default.

@@ -31,8 +31,13 @@ func TestEscapesInJSON(t *testing.T) {
 func TestHeaderSyntaxes(t *testing.T) {
 	want := []kgo.RecordHeader{{Key: "url", Value: []byte("http://x")}, {Key: "query", Value: []byte("a=b")},
 		{Key: "ns:key", Value: []byte("a: b")}, {Key: "short", Value: []byte("x")}}
-	if got, err := parseHeaders("url=http://x\nquery: a=b\nns:key=a: b\nshort:x", false); err != nil || !reflect.DeepEqual(got, want) {
+	if got, err := parseHeaders("url=http://x\nquery: a=b\nns:key: a: b\nshort:x", false); err != nil || !reflect.DeepEqual(got, want) {
 		t.Errorf("got %q, %v", got, err)
+	}
+	for _, line := range []string{"url:http://x/?a=b", "auth:Basic YQ==", "ns:key=value"} {
+		if got, err := parseHeaders(line, false); err == nil {
+			t.Errorf("the ambiguous %s is read as %q", line, got)
+		}
 	}
 	want = []kgo.RecordHeader{{Key: "a=b", Value: []byte("c")}}
 	if got, err := parseHeaders(typedHeaders(want)); err != nil || !reflect.DeepEqual(got, want) {

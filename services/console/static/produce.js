@@ -1,6 +1,9 @@
 "use strict";
 // Writing records: the form, imports and redrives.
 
+// Stop can appear in the place of the button that has started the work, and get the second click of a double click.
+const isRepeatedClick = e => e.detail > 1;
+
 // sendLines lets the server check the records of a file, or write them. It sends at most a few megabytes
 // at a time, so that the file can have any size. The server says where the last whole record ends.
 async function sendLines(file, options, show) {
@@ -8,7 +11,9 @@ async function sendLines(file, options, show) {
   for (let at = 0, size = 1 << 20; ;) {
     const last = at + size >= file.size;
     const query = new URLSearchParams({...options, line: 1, resume, ...(last ? {} : {more: 1})});
-    const answer = await fetch("?" + query, {method: "POST", headers: {"Content-Type": "application/x-ndjson"}, body: await file.slice(at, at + size).arrayBuffer()});
+    const body = await file.slice(at, at + size).arrayBuffer().catch(() => null);
+    if (!body) return {records, unreadable: true, mistake: "the file was changed or removed after you chose it. Choose it again"};
+    const answer = await fetch("?" + query, {method: "POST", headers: {"Content-Type": "application/x-ndjson"}, body});
     const result = await answer.json();
     records += result.Records;
     if (result.Mistake) return {records, mistake: result.Mistake, report: result.Report};
@@ -30,14 +35,14 @@ function importFile(form) {
   const [write, stop] = form.querySelectorAll("button"), status = document.getElementById("importing"), shown = document.getElementById("imported");
   const bar = shown.querySelector("progress"), rows = shown.querySelector("tbody"), notes = document.getElementById("import-notes");
   const plural = n => String(n).replace(/\B(?=(\d{3})+$)/g, "\u202f") + (n === 1 ? " record" : " records");
-  const {now, keep} = form.elements;
+  const fields = form.querySelectorAll("input"), choices = [...form.querySelectorAll("[data-choice]")];
   let run = 0, halted = false; // run is the number of the latest run; the others stop
   const begin = async action => {
     const file = form.elements.file.files[0], mine = ++run, writes = action === "write";
     halted = false;
     if (!file) return;
     write.disabled = shown.hidden = true;
-    now.disabled = keep.disabled = writes; // a new check would stop the write
+    for (const field of fields) field.disabled = writes; // a new check would stop the write
     stop.hidden = bar.parentNode.hidden = false;
     status.className = "note";
     status.textContent = writes ? "Writing…" : "Checking…";
@@ -46,7 +51,7 @@ function importFile(form) {
     const warned = {}, list = lines => notes.replaceChildren(...lines.map(textContent => Object.assign(document.createElement("li"), {textContent})));
     list([]);
     try {
-      end = await sendLines(file, {action, ...(now.checked ? {"current-time": 1} : keep.checked ? {"keep-time": 1} : {})}, (at, records, first, warnings) => {
+      end = await sendLines(file, {action, ...Object.fromEntries(choices.filter(c => c.checked).map(c => [c.value, 1]))}, (at, records, first, warnings) => {
         if (mine !== run || halted) return false;
         for (const kind in warnings) if (!writes || kind === "partitioner") warned[kind] ??= warnings[kind];
         list(Object.values(warned));
@@ -65,8 +70,9 @@ function importFile(form) {
     }
     if (mine !== run) return;
     stop.hidden = bar.parentNode.hidden = true;
-    now.disabled = keep.disabled = false;
-    write.disabled = writes || !!end.mistake || !end.records;
+    for (const field of fields) field.disabled = false;
+    if (end.unreadable) form.elements.file.value = ""; // or choosing the same file would be no change
+    write.disabled = writes || !!end.mistake || !!end.stopped || !end.records; // only a whole check permits a write
     if (end.mistake) status.className = "problem";
     if (end.report) list(end.report.map(line => line[0].toUpperCase() + line.slice(1)));
     const mistake = end.mistake ? end.mistake[0].toUpperCase() + end.mistake.slice(1).replace(/\.?$/, ". ") : end.stopped ? "Stopped. " : "";
@@ -74,11 +80,11 @@ function importFile(form) {
     else status.textContent = mistake + (end.mistake || end.stopped ? "Nothing was written." : "The file has " + plural(end.records) + ". These are the first:");
   };
   form.addEventListener("change", e => {
-    if (e.target.checked) (e.target === now ? keep : now).checked = false;
+    for (const other of choices) if (other !== e.target && other.dataset.choice === e.target.dataset.choice) other.checked = false;
     begin("check");
   });
-  form.addEventListener("submit", e => { e.preventDefault(); begin("write"); });
-  stop.addEventListener("click", () => { halted = true; });
+  form.addEventListener("submit", e => { e.preventDefault(); if (!write.disabled) begin("write"); });
+  stop.addEventListener("click", e => { if (!isRepeatedClick(e)) halted = true; });
 }
 const importing = document.getElementById("import");
 if (importing) importFile(importing);
@@ -90,6 +96,7 @@ function offerSchemas(area) {
   let loading, inserted = "";
   const load = async () => {
     const query = new URLSearchParams(location.search);
+    query.set("topic", field("").form.elements.topic?.value ?? "");
     for (const suffix of ["-subject", "-message"]) query.set(part + suffix, field(suffix)?.value ?? "");
     const answer = await fetch("?" + query, {signal: AbortSignal.timeout(20000)});
     return new DOMParser().parseFromString(await answer.text(), "text/html").querySelector(`[data-part="${part}"]`);
@@ -102,6 +109,7 @@ function offerSchemas(area) {
     button.hidden = !button.dataset.sample;
     status.textContent = next ? next.querySelector(".note").textContent : "The schema cannot be loaded.";
     if (!next) return;
+    area.querySelector(".rules").replaceWith(next.querySelector(".rules"));
     area.querySelector('[value="schema"]').textContent = next.querySelector('[value="schema"]').textContent;
     if (e.target === field("-subject")) area.querySelector(".message").replaceWith(next.querySelector(".message"));
   });
@@ -117,7 +125,7 @@ function offerSchemas(area) {
 }
 document.querySelectorAll("[data-part]").forEach(offerSchemas);
 
-// The copy of a tombstone would discard a typed value, and delete the key again.
+// The copy of a tombstone has this box ticked, which contradicts a typed value.
 const tombstone = document.querySelector("[name=null]");
 tombstone?.form.elements.value.addEventListener("input", e => { if (e.target.value) tombstone.checked = false; });
 
@@ -133,7 +141,7 @@ function redrive(form) {
     e.preventDefault();
     const control = new AbortController(), {signal} = control;
     query.set("action", e.submitter.value);
-    stop.onclick = () => control.abort();
+    stop.onclick = e => { if (!isRepeatedClick(e)) control.abort(); };
     lock(write.disabled = true);
     report.replaceChildren(make("p", "note", "Starting…"));
     let last = {}, why = e.submitter === write ? "Interrupted. More records than shown may have been returned. " + (query.get("again") ? "Running it again starts over." : "Run it again to continue.") : "Interrupted. Nothing was written.";
