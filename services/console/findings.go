@@ -131,6 +131,32 @@ func (q *findingsRequest) forList(ctx context.Context) (report findings.Report, 
 	return report, v.Missing
 }
 
+// troubledGroup is a group with the names of the findings that mark it in lists.
+type troubledGroup struct {
+	Name     string
+	Problems []string
+}
+
+// findTroubledGroups returns the groups that have a problem with a topic. A finding without a topic counts
+// only for the group whose lag the topic's row shows.
+func findTroubledGroups(report findings.Report, topic, lagGroup string) (groups []troubledGroup) {
+	names := []string{lagGroup}
+	var relevant []findings.Finding
+	for _, f := range report.All {
+		if f.Topic == topic || f.Topic == "" && f.Group == lagGroup {
+			relevant, names = append(relevant, f), append(names, f.Group)
+		}
+	}
+	report.All = relevant
+	slices.Sort(names)
+	for _, name := range slices.Compact(names) {
+		if problems := report.Problems(name, []string{topic}); name != "" && len(problems) > 0 {
+			groups = append(groups, troubledGroup{name, problems})
+		}
+	}
+	return groups
+}
+
 func showFindings(k *cluster, r *http.Request) (*page, error) {
 	q := k.requestFindings(r)
 	_, state, err := k.ReadCluster(r.Context())

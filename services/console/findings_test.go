@@ -3,6 +3,7 @@ package console
 import (
 	"errors"
 	"net/url"
+	"reflect"
 	"strings"
 	"testing"
 
@@ -34,7 +35,7 @@ func TestFindings(t *testing.T) {
 	defer member.Close()
 	kafka.WaitPositions(group)
 	for _, path := range []string{"/findings", "/group?id=" + url.QueryEscape(group), "/topics/orders", "/topics/orders/usage"} {
-		s.contains(s.get(path, 200), "starts-at-end notice group <b>&billing topic orders", "skipped 1 record")
+		s.contains(s.get(path, 200), "starts-at-end notice group <b>&billing topic orders", "1 record in 1 partition")
 	}
 	for _, path := range []string{"/findings", "/group?id=" + url.QueryEscape(group)} {
 		s.contains(s.get(path, 200), "nothing-committed fact")
@@ -67,4 +68,20 @@ func TestFindingsOfOtherServers(t *testing.T) {
 	}
 	s.lacks(draw(errors.New("broker 2: no response")), "No findings")
 	s.contains(draw(client.ErrNoFindings), "does not report findings")
+}
+
+// A topic's row names the groups that have a problem with that topic, and no others.
+func TestTroubledGroups(t *testing.T) {
+	report := findings.Report{All: []findings.Finding{
+		{Name: findings.StuckOffset, Severity: findings.Notice, Group: "stuck", Topic: "orders"},
+		{Name: findings.StuckOffset, Severity: findings.Notice, Group: "behind", Topic: "other"},
+		{Name: findings.StartsAtEnd, Severity: findings.Notice, Group: "new", Topic: "orders"},
+		{Name: "a", Severity: findings.Warning, Group: "behind"},
+		{Name: "b", Severity: findings.Warning, Group: "elsewhere"},
+		{Name: "c", Severity: findings.Warning, Topic: "orders"},
+	}}
+	want := []troubledGroup{{"behind", []string{"a"}}, {"stuck", []string{string(findings.StuckOffset)}}}
+	if got := findTroubledGroups(report, "orders", "behind"); !reflect.DeepEqual(got, want) {
+		t.Errorf("got %v, want %v", got, want)
+	}
 }

@@ -10,8 +10,7 @@ import (
 	"weir/internal/report/offline"
 )
 
-// absence counts the partitions that have a problem only because some brokers do not run. One line
-// for all of them tells more than hundreds of rows.
+// absence counts the partitions that have a problem only because some brokers do not run.
 type absence struct {
 	Brokers    []int32
 	Leaderless bool
@@ -20,14 +19,19 @@ type absence struct {
 
 // String describes the partitions in a line.
 func (a *absence) String() string {
-	state, brokers := "under-replicated", "broker "+ids(a.Brokers)+" is"
-	if a.Leaderless {
-		state = "offline"
-	}
+	brokers := "broker " + ids(a.Brokers) + " is"
 	if len(a.Brokers) > 1 {
 		brokers = "brokers " + ids(a.Brokers) + " are"
 	}
-	return plural(a.Partitions, state+" partition") + ": " + brokers + " offline"
+	return plural(a.Partitions, a.Problem()+" partition") + ": " + brokers + " offline"
+}
+
+// Problem returns the partitionProblem of the partitions.
+func (a *absence) Problem() string {
+	if a.Leaderless {
+		return "offline"
+	}
+	return "under-replicated"
 }
 
 // partitionProblem returns "offline", "under-replicated" or "".
@@ -56,27 +60,13 @@ func newAbsences(m kadm.Metadata) *absences {
 // explain reports whether the problem of a partition is only that brokers do not run, and counts
 // the partition if it is. It is also false for a partition without a problem.
 func (a *absences) explain(p kadm.PartitionDetail) bool {
-	var absent []int32
 	for _, id := range p.Replicas {
-		if !slices.Contains(a.running, id) {
-			absent = append(absent, id)
-		}
-	}
-	slices.Sort(absent)
-	for _, id := range absent {
-		if !slices.Contains(a.missing, id) {
+		if !slices.Contains(a.running, id) && !slices.Contains(a.missing, id) {
 			a.missing = append(a.missing, id)
 		}
 	}
-	// Without a leader, the replicas in sync are those that could lead. With a leader, they are
-	// those that run and have all records.
-	leaderless := p.Leader < 0
-	for _, id := range p.Replicas {
-		if slices.Contains(p.ISR, id) == leaderless && !slices.Contains(absent, id) {
-			return false
-		}
-	}
-	if len(absent) == 0 || !leaderless && len(p.ISR) >= len(p.Replicas) {
+	absent, leaderless := a.causeOf(p), p.Leader < 0
+	if len(absent) == 0 {
 		return false
 	}
 	for _, known := range a.found {
@@ -87,6 +77,25 @@ func (a *absences) explain(p kadm.PartitionDetail) bool {
 	}
 	a.found = append(a.found, &absence{absent, leaderless, 1})
 	return true
+}
+
+// causeOf returns the brokers that do not run, if the partition has a problem and they are its only cause.
+func (a *absences) causeOf(p kadm.PartitionDetail) (absent []int32) {
+	if partitionProblem(p) == "" {
+		return nil
+	}
+	// Without a leader, the replicas in sync are those that could lead. With a leader, they are
+	// those that run and have all records.
+	leaderless := p.Leader < 0
+	for _, id := range p.Replicas {
+		if !slices.Contains(a.running, id) {
+			absent = append(absent, id)
+		} else if slices.Contains(p.ISR, id) == leaderless {
+			return nil
+		}
+	}
+	slices.Sort(absent)
+	return absent
 }
 
 // list returns the reasons, that of most partitions first.

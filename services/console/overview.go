@@ -20,17 +20,19 @@ import (
 	"weir/internal/report/status"
 )
 
-// topicRow is a topic in the list. Records counts offsets: compaction and transactions leave fewer
-// records.
+// topicRow is a topic in the list.
 type topicRow struct {
 	Name                 string
 	Partitions, Replicas int
-	Records, Size        int64 // Size is -1 if it is unknown
+	Offsets              int64 // compaction and transactions leave fewer records
+	IsComplete           bool  // Offsets and Size count all partitions
+	Size                 int64 // -1 if it is unknown
 	Internal             bool
-	Problem              string
+	Problem              string // counts the partitions with the worst problem
+	HasOffline           bool
 	Older                string // where the older records of a branch lie, or ""
 	Read                 client.TopicLag
-	ends                 int64 // the sum of the next offsets
+	Troubled             []troubledGroup // is set only for the rows of a page
 }
 
 // HasSchemas reports whether the topic has the name that schema registries use by default.
@@ -53,7 +55,8 @@ type overview struct {
 	Offline *offlineNote
 	Nodes   status.Cluster
 	Topics  []topicRow
-	Records int64            // that were ever written
+	Ends    int64            // the sum of the end offsets
+	Unknown int              // partitions whose offsets are not known
 	Traffic *metrics.Traffic // of the broker that serves the page; nil if none does
 	Unread  int              // groups whose offsets are not known, -1 for all
 }
@@ -143,25 +146,29 @@ func (c *monitor) overview(ctx context.Context) (*overview, error) {
 	for _, detail := range topics {
 		row := topicRow{Name: detail.Topic, Partitions: len(detail.Partitions),
 			Replicas: detail.Partitions.NumReplicas(),
-			Internal: detail.IsInternal, Size: -1, Read: lags[detail.Topic]}
-		others := kadm.PartitionDetails{} // whose problems have other reasons
+			Internal: detail.IsInternal, Size: -1, Read: lags[detail.Topic],
+			IsComplete: true, HasOffline: client.HasOffline(detail)}
+		settled := kadm.PartitionDetails{}
 		for number, partition := range detail.Partitions {
-			if partition = state.Settled(partition); !reasons.explain(partition) {
-				others[number] = partition
+			settled[number] = state.Settled(partition)
+			reasons.explain(settled[number])
+			start, hasStart := starts.Lookup(detail.Topic, number)
+			end, hasEnd := ends.Lookup(detail.Topic, number)
+			if hasStart && hasEnd && cmp.Or(start.Err, end.Err) == nil {
+				row.Offsets += max(0, end.Offset-start.Offset)
+				o.Ends += end.Offset
+			} else {
+				row.IsComplete = false
+				o.Unknown++
 			}
-			start, _ := starts.Lookup(detail.Topic, number)
-			end, _ := ends.Lookup(detail.Topic, number)
-			row.Records += max(0, end.Offset-start.Offset)
-			row.ends += max(0, end.Offset)
 			if s, ok := sizes[client.TopicPartition{Topic: detail.Topic, Partition: number}]; ok {
 				row.Size = max(0, row.Size) + s
 			}
 		}
-		row.Problem = client.Unhealthy(others)
+		row.Problem = client.Unhealthy(settled)
 		if from, ok := older[detail.Topic]; ok {
 			row.Older = from.String()
 		}
-		o.Records += row.ends
 		o.Topics = append(o.Topics, row)
 	}
 	o.Offline = c.explainTopics(ctx, topics...)

@@ -197,7 +197,8 @@ var functions = template.FuncMap{
 		}
 		return count(n)
 	},
-	"count":  func(n any) string { return count(reflect.ValueOf(n).Int()) },
+	"count": func(n any) string { return count(reflect.ValueOf(n).Int()) },
+	// lag also formats other sums that can lack partitions.
 	"lag":    func(sum int64, isExact bool) string { return client.FormatLag(sum, isExact, count) },
 	"bytes":  func(n any) string { return size(reflect.ValueOf(n).Int()) },
 	"plural": func(n any, what string) string { return plural(reflect.ValueOf(n).Int(), what) },

@@ -58,14 +58,17 @@ func (s *sample) Share(bytes int64) int64 {
 
 type usagePage struct {
 	topicFrame
-	Complete         bool  // Records counts all partitions
+	Complete         bool  // Offsets and Size count all partitions
 	Size             int64 // on the disks of all brokers, -1 if it is unknown
-	Records          int64
-	Average          int64 // bytes that a record takes on one broker, -1 if it is unknown
+	Offsets          int64
+	Average          int64 // bytes that an offset takes on one broker, -1 if it is unknown
 	Settings         []setting
 	Sample           *sample
 	Readers          []topicReader
 	ReaderHeadings   []heading
+	Unread           int  // groups whose offsets are not known
+	Hidden           bool // the user may not see all groups
+	Lost             int  // partitions of __consumer_offsets that are offline
 	Producers        []topicProducer
 	ProducerHeadings []heading
 	Unknown          string // why the producers are not known
@@ -95,14 +98,14 @@ func showUsage(k *cluster, r *http.Request) (*page, error) {
 	p := &usagePage{topicFrame: frame(t, "usage"), Size: -1, Average: -1}
 	findings := k.requestFindings(r)
 	bounds := k.bounds(ctx, t, time.Time{})
-	p.Records, p.Complete = countOffsets(bounds)
+	p.Offsets, p.Complete = countOffsets(bounds)
 	set := kadm.TopicsSet{}
 	set.Add(t.Topic, t.Partitions.Numbers()...)
 	for _, size := range readSizes(ctx, k.ReadClusterState(ctx, &kadm.Metadata{}), set) {
 		p.Size = max(0, p.Size) + size
 	}
-	if p.Size >= 0 && p.Records > 0 {
-		p.Average = p.Size / int64(max(1, t.Partitions.NumReplicas())) / p.Records
+	if p.Size >= 0 && p.Offsets > 0 && p.Complete {
+		p.Average = p.Size / int64(max(1, t.Partitions.NumReplicas())) / p.Offsets
 	}
 	if all, err := k.readSettings(ctx, client.TopicResource, t.Topic); err == nil {
 		for _, s := range all {
@@ -112,9 +115,11 @@ func showUsage(k *cluster, r *http.Request) (*page, error) {
 		}
 	}
 	p.Sample = k.records.readSample(ctx, t, bounds)
-	if p.Readers, err = k.listReaders(ctx, t.Topic); err != nil {
+	if p.Readers, p.Unread, err = k.listReaders(ctx, t.Topic); err != nil {
 		return nil, err
 	}
+	lost, _ := k.OfflineCoordinators(ctx)
+	p.Hidden, p.Lost = !k.seesAllGroups(ctx), len(lost)
 	if p.Producers, err = k.listProducers(ctx, t); err != nil {
 		p.Unknown = safeText(cause(err).Error())
 	}
@@ -124,23 +129,25 @@ func showUsage(k *cluster, r *http.Request) (*page, error) {
 	return &page{Template: "usage", Title: t.Topic, Section: "topics", Data: p}, nil
 }
 
-// listReaders returns the groups that read a topic, or have committed offsets of it.
-func (c *cluster) listReaders(ctx context.Context, topic string) (readers []topicReader, err error) {
+// listReaders returns the groups that read a topic, or have committed offsets of it, and the number of
+// groups for which that is unknown.
+func (c *cluster) listReaders(ctx context.Context, topic string) (readers []topicReader, unread int, err error) {
 	groups, err := c.ListGroups(ctx, nil, nil)
 	if err != nil {
-		return nil, err
+		return nil, 0, err
 	}
 	lags, err := c.groupLags(ctx, groups)
 	if err != nil {
-		return nil, err
+		return nil, 0, err
 	}
 	for i, group := range groups {
+		unread += flag(lags[i].Err != nil)
 		if l := lags[i].OfTopic(topic); len(l.Partitions) > 0 {
 			readers = append(readers, topicReader{group.ID, group.State, len(l.Partitions), l.Sum(), l.IsExact()})
 		}
 	}
 	slices.SortFunc(readers, func(a, b topicReader) int { return cmp.Compare(a.Name, b.Name) })
-	return readers, nil
+	return readers, unread, nil
 }
 
 // listProducers returns the producers that the leaders of the partitions remember.

@@ -11,7 +11,7 @@ import (
 func TestUsage(t *testing.T) {
 	s := start(t)
 	s.create("orders", 2)
-	s.contains(s.get("/topics/orders/usage", 200), "No group has committed", "On all brokers", "Records 0")
+	s.contains(s.get("/topics/orders/usage", 200), "No group has committed", "On all brokers", "Offsets 0")
 	c, err := kgo.NewClient(kgo.SeedBrokers(s.brokers()...), kgo.TransactionalID("shop<b>"))
 	if err != nil {
 		t.Fatal(err)
@@ -34,7 +34,7 @@ func TestUsage(t *testing.T) {
 		t.Fatal(err)
 	}
 	page := s.get("/topics/orders/usage?sort=-lag&producers=last", 200)
-	s.contains(page, "billing Empty 2 unknown", "shop<b>", "Records 2", "retention.ms is 7 days.",
+	s.contains(page, "billing Empty 2 unknown", "shop<b>", "Offsets 2", "retention.ms is 7 days.",
 		"The newest 1 record consists of 85 % values, 15 % keys and 0 % headers.", "has 20 B.", "ada 1 20 B")
 	s.lacks(page, "open transaction")
 }
