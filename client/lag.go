@@ -113,7 +113,7 @@ func (l *GroupLag) Doubt() string {
 	}
 	if l.Uncommitted > 0 {
 		reasons = append(reasons, "no offset is committed for "+quantity.Of(l.Uncommitted, "partition")+" with "+
-			quantity.Of(l.UncommittedRecords, "record"))
+			quantity.Of(l.UncommittedRecords, "offset"))
 	}
 	if l.beyond > 0 {
 		reasons = append(reasons, "the committed offset of "+quantity.Of(l.beyond, "partition")+" is beyond the end offset")

@@ -188,7 +188,7 @@ func TestFindingsCountOnlyExpiredRecords(t *testing.T) {
 		kafka.Clean("orders")
 		return len(kafka.Findings()) > 0
 	})
-	if f := kafka.Findings()[0]; !strings.Contains(f.Evidence, "deleted 2 records") {
+	if f := kafka.Findings()[0]; !strings.Contains(f.Evidence, "deleted up to 2 records") {
 		t.Errorf("got %v, want the 2 records before the aborted transaction", f)
 	}
 }

@@ -93,7 +93,7 @@ func (b *browser) writeWithSchema(clients string) {
 	b.sees("JSON, encoded with schema 1")
 	b.everyLook("record with a schema")
 	b.fill("Produce the record", "value", `{"id": "six", "to": null}`)
-	b.sees(`The value does not match schema 1: Field "id": expected an integer, got "six".`)
+	b.sees(`The value does not match schema 1: field "id": expected an integer, got "six".`)
 	b.fill("Produce the record", "value", `{"id": 6, "to": {"string": "Lund"}}`)
 	b.sees("The record was produced.")
 	b.sees(`"to": "Lund"`)

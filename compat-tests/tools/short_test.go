@@ -27,11 +27,11 @@ func TestShortCommandsOnKafka(t *testing.T) {
 			"TOPIC   PARTITION  OLD OFFSET  NEW OFFSET  NEW LAG\norders  0          0           2           1\n" +
 			"SERVER: group billing changed\n"},
 		{"groups", "", "SERVER: 1 group\n\nGROUP    STATE  LAG\nbilling  Empty  1\n"},
-		{"topics trim orders --before 1 --partition 0", "", "SERVER: 1 record of topic orders deleted\n\n" +
+		{"topics trim orders --before 1 --partition 0", "", "SERVER: up to 1 record of topic orders deleted\n\n" +
 			"PARTITION  DELETED  FIRST OFFSET\n0          1        1\n"},
-		{"topics empty orders", "", "SERVER: 2 records of topic orders deleted\n\n" +
+		{"topics empty orders", "", "SERVER: up to 2 records of topic orders deleted\n\n" +
 			"PARTITION  DELETED  FIRST OFFSET\n0          2        3\n"},
-		{"topics", "", "SERVER: 2 topics\n\nTOPIC   PARTITIONS  REPLICAS  RECORDS  PROBLEM\n" +
+		{"topics", "", "SERVER: 2 topics\n\nTOPIC   PARTITIONS  REPLICAS  OFFSETS  PROBLEM\n" +
 			"copy    1           1         0\norders  2           1         0\n"},
 		{"groups delete billing --topic orders", "", "SERVER: 2 offsets of group billing for topic orders deleted\n"},
 	} {

@@ -177,11 +177,11 @@ func TestPreviewOffsets(t *testing.T) {
 	}
 }
 
-// A refused record is shown with the reason that the broker gives.
+// A record that the topic would reject is shown with the reason.
 func TestRefusedRecord(t *testing.T) {
 	s := start(t)
 	s.post("/create", 200, "name", "a", "settings", "cleanup.policy=compact")
-	s.contains(s.post("/topics/a/produce", 422, "value", "v"), "Compacted topic cannot accept message without key")
+	s.contains(s.post("/topics/a/produce", 422, "value", "v"), "The record has no key, which a compacted topic requires.")
 }
 
 // A mistake in a search leaves what was typed, and a record leads back to the search.

@@ -114,7 +114,7 @@ func TestGroupWithoutCommits(t *testing.T) {
 	if err := member.CommitRecords(t.Context(), &kgo.Record{Topic: "t", LeaderEpoch: -1}); err != nil {
 		t.Fatal(err)
 	}
-	s.contains(s.get("/group?id=g", 200), "Lag at least 1", "No offset is committed for 1 partition with 1 record.",
+	s.contains(s.get("/group?id=g", 200), "Lag at least 1", "No offset is committed for 1 partition with 1 offset.",
 		"t 1 none 1 unknown")
 	s.contains(s.get("/groups", 200), "g Stable at least 1 at most 2 t")
 	s.contains(s.get("/topics/t/usage", 200), "g Stable 2 at least 1")
@@ -157,9 +157,9 @@ func TestImportChecks(t *testing.T) {
 	id := s.register("orders-value", remote.Schema{Text: `{"type":"record","name":"Order","fields":[
 		{"name":"item","type":["null","string"]},{"name":"n","type":["null","int","long"],"default":null}]}`})
 	for lines, want := range map[string]string{
-		`{"id":1,"item":"tea"}`:                        "use weir produce orders",
-		`{"key":"a","value":1}` + "\n" + `{"value":2}`: "line 2: the record has no key",
-		"{\"key\":\"Z\xfcrich\"}":                      "line 1: the text is not UTF-8",
+		`{"id":1,"item":"tea"}`:                           "use weir produce orders",
+		`{"key":"a","value":null}` + "\n" + `{"value":2}`: "line 2: the record has no key",
+		"{\"key\":\"Z\xfcrich\"}":                         "line 1: the text is not UTF-8",
 		fmt.Sprintf(`{"key":"a","value":{"item":null,"n":1},"valueSchema":%d}`, id): "names its type",
 	} {
 		s.contains(s.send("write", 1, lines).Mistake, want)

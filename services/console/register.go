@@ -1,6 +1,7 @@
 package console
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -52,7 +53,10 @@ func showRegistration(k *cluster, r *http.Request, f form) (*page, error) {
 			return nil, err
 		}
 		versions, err := k.schemas.ListVersions(r.Context(), name)
-		if err != nil {
+		if errors.As(err, new(*remote.Unreachable)) && f.Values != nil { // the form keeps the input
+			p.Problem, shown.Status = cmp.Or(f.Problem, registryFailure(err).Error()), http.StatusBadGateway
+			return shown, nil
+		} else if err != nil {
 			return nil, registryFailure(err)
 		}
 		before = latestVersion(versions)

@@ -10,6 +10,7 @@ func (s *Console) addRoutes() {
 	s.page("GET /topics/{topic}", s.records)
 	s.form("/create", showNewTopic, s.createTopic)
 	s.form("/topics/{topic}/partitions", s.partitions, s.addPartitions)
+	s.page("GET /partitions", showUnhealthy)
 	s.page("GET /topics/{topic}/usage", showUsage)
 	s.form("/topics/{topic}/settings", showSettings, changeSetting)
 	s.form("/topics/{topic}/empty", showDeletions, deleteRecords)

@@ -196,7 +196,7 @@ func TestChangeWithSchema(t *testing.T) {
 		}
 	}
 	copied[5] = `{"id": "seven"}`
-	s.contains(s.post("/topics/orders/produce?from=0/0", 422, copied...), `The value does not match schema 1: Field "id": expected an integer, got "seven".`, `{"id": "seven"}`)
+	s.contains(s.post("/topics/orders/produce?from=0/0", 422, copied...), `The value does not match schema 1: field "id": expected an integer, got "seven".`, `{"id": "seven"}`)
 
 	s.contains(s.get("/topics/orders/produce", 200), "JSON, encoded with the latest schema of orders-value")
 	s.contains(s.post("/topics/orders/produce", 200, "value", `{"id": 8}`, "value-is", "schema"), "Order schema 1", `"id": 8`)

@@ -265,7 +265,8 @@ func total(amounts map[int32]int64) string {
 	for n := range maps.Values(amounts) {
 		sum += n
 	}
-	return quantity.Of(sum, "record") + " in " + quantity.Of(len(amounts), "partition")
+	// The amounts are offsets, and not every offset has a record.
+	return "up to " + quantity.Of(sum, "record") + " in " + quantity.Of(len(amounts), "partition")
 }
 
 // checkLosses evaluates RetentionLoss for the client's Fetch requests. One from below the committed

@@ -108,8 +108,8 @@ func TestStartsAtEnd(t *testing.T) {
 		steps     []step
 		want      []string
 	}{
-		"latest":                         {-1, []step{lookUp(10), fetch(10), fetch(12)}, []string{"notice starts-at-end", "skipped 8 records"}},
-		"both ends first, as sarama":     {-1, []step{lookUp(earliest), lookUp(10), fetch(10)}, []string{"skipped 8 records"}},
+		"latest":                         {-1, []step{lookUp(10), fetch(10), fetch(12)}, []string{"notice starts-at-end", "skipped up to 8 records"}},
+		"both ends first, as sarama":     {-1, []step{lookUp(earliest), lookUp(10), fetch(10)}, []string{"skipped up to 8 records"}},
 		"earliest, then the end offsets": {-1, []step{lookUp(earliest), fetch(2), lookUp(10), fetch(10)}, nil},
 		"no records, then the end":       {-1, []step{lookUp(2), fetch(2), lookUp(10), fetch(10)}, nil},
 		"two groups with one client id":  {-1, []step{lookUp(10), fetch(10), lookUp(earliest), fetch(2)}, nil},
@@ -208,7 +208,7 @@ func TestConsumerThatChecksItsLagDoesNotStart(t *testing.T) {
 		}
 		s.start(2, 10, 10) // the next run
 		s.run(time.Second, 0)
-		s.want("skipped 10 records")
+		s.want("skipped up to 10 records")
 	}
 }
 

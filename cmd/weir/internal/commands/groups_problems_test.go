@@ -48,7 +48,7 @@ stopped  Empty  unknown
 	sh.contains(sh.try("", showBilling), "END  LAG\nt      0          150        6    unknown\n",
 		"warning: partition 0 of topic t: offset out of range\n")
 	sh.JSON = true
-	sh.contains(sh.try("", listGroups), `"problem": "1 offset out of range"`, `"error": "no offset is committed for 1 partition with 2 records"`)
+	sh.contains(sh.try("", listGroups), `"problem": "1 offset out of range"`, `"error": "no offset is committed for 1 partition with 2 offsets"`)
 }
 
 func TestListMarksHandlerThatHangs(t *testing.T) {

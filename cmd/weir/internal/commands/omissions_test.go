@@ -237,7 +237,7 @@ func TestGroupWithoutCommits(t *testing.T) {
 			t.Fatal(err)
 		}
 		show := func(ctx context.Context, s *Session) error { return s.Group(ctx, name) }
-		sh.contains(sh.session(show), "2 partitions; no offset is committed for 1 partition with 2 records",
+		sh.contains(sh.session(show), "2 partitions; no offset is committed for 1 partition with 2 offsets",
 			"t      0          none       2    unknown\n", "t      1          none       0    0\n", "1 member\n", "worker",
 			"t:0,1\n")
 		asJSON := sh
