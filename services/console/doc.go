@@ -27,7 +27,7 @@
 //
 // A search lists batches over 16 MB without looking into them, so that their records can be opened. The
 // fields of its filter become columns, unless the user chooses up to 12 others. An import validates the whole
-// file before it writes.
+// file before it writes, with the checks of write_rules.go.
 //
 // The traces, live pages, downloads, imports and redrives of a session end with it. While an OpenID Connect
 // provider is down, pages of a session whose token has expired return 503. The session continues when the
