@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 
 	"weir/internal/report/findings"
 	"weir/internal/text/quantity"
@@ -169,6 +170,13 @@ func (c *Client) GroupLags(ctx context.Context, groups []Group) ([]GroupLag, err
 	if err := cmp.Or(err, startsErr); err != nil {
 		return nil, err
 	}
+	if len(topics) > 0 {
+		metadata, err := admin.Metadata(ctx, slices.Collect(maps.Keys(topics))...)
+		if err != nil {
+			return nil, err
+		}
+		ends = WithUnlisted(ends, metadata.Topics)
+	}
 	lags := make([]GroupLag, len(all))
 	for i := range all {
 		lags[i] = all[i].lag(starts, ends, hidden)
@@ -306,6 +314,22 @@ func (l *GroupLag) add(p TopicPartition, offset *ShareOffset, starts, ends kadm.
 		}
 	}
 	l.Partitions = append(l.Partitions, row)
+}
+
+// WithUnlisted adds an error to ends for each partition that it lacks, so that no lag ignores an offline partition.
+func WithUnlisted(ends kadm.ListedOffsets, topics kadm.TopicDetails) kadm.ListedOffsets {
+	if ends == nil {
+		ends = kadm.ListedOffsets{}
+	}
+	topics.EachPartition(func(p kadm.PartitionDetail) {
+		if ends[p.Topic] == nil {
+			ends[p.Topic] = map[int32]kadm.ListedOffset{}
+		}
+		if _, ok := ends[p.Topic][p.Partition]; !ok {
+			ends[p.Topic][p.Partition] = kadm.ListedOffset{Topic: p.Topic, Partition: p.Partition, Offset: -1, Err: kerr.LeaderNotAvailable}
+		}
+	})
+	return ends
 }
 
 // listPartially lists offsets of topics. It leaves out the partitions of brokers that do not

@@ -139,7 +139,7 @@ func (c *monitor) overview(ctx context.Context) (*overview, error) {
 	}
 	var lags map[string]client.TopicLag
 	if o.Unread = -1; offsets != nil {
-		lags, o.Unread = offsets.TopicLags(starts, ends), offsets.Failed
+		lags, o.Unread = offsets.TopicLags(starts, client.WithUnlisted(ends, metadata.Topics)), offsets.Failed
 	}
 	reasons := newAbsences(metadata)
 	topics := metadata.Topics.Sorted()
