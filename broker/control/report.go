@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	_ "embed"
+	"errors"
 	"fmt"
 	"html/template"
 	"slices"
@@ -40,7 +41,7 @@ type reportPage struct {
 	SVG           template.HTML
 	Summary       string
 	Topics        []reportTopic
-	OmittedTopics int
+	OmittedTopics []string
 	MostRecords   int
 }
 
@@ -88,11 +89,8 @@ func (v view) readFlow(ctx context.Context, p *reportPage) *flow.Graph {
 		}
 	}
 	g := &flow.Graph{}
-	for _, name := range v.topicsByActivity() {
-		g.Topics = append(g.Topics, flow.Topic{Name: name, Partitions: len(v.Topic(name).Partitions)})
-	}
 	if stopped := v.control.notRunning(); stopped != "" {
-		p.Gaps = append(p.Gaps, "producers:"+stopped)
+		p.Gaps = append(p.Gaps, "producers may be missing"+stopped)
 	}
 	note("producers", eachRunning(ctx, v.control, func(_ context.Context, s *api.Server) error {
 		writers, status := s.Observer.Writers()
@@ -102,19 +100,32 @@ func (v view) readFlow(ctx context.Context, p *reportPage) *flow.Graph {
 		}
 		return nil
 	}))
-	g.IsPartial = len(p.Gaps) > 0
+	g.IsPartial, g.Since = len(p.Gaps) > 0, p.Since
 	found, err := v.control.Findings(ctx) // the summary has its gaps
 	note("findings", err)
 	g.Findings = slices.Concat(found.Findings, found.Facts)
 	names, _, err := v.groupsByActivity(ctx)
+	hasLag := map[string]bool{}
 	for _, name := range names {
 		if group, failure := v.describeGroup(ctx, name, scope{withGone: true}); failure != nil {
 			err = cmp.Or(err, fmt.Errorf("group %q: %w", name, failure))
 		} else {
 			g.Groups = append(g.Groups, group.inFlow())
+			for _, position := range group.behind() {
+				hasLag[position.Topic] = true
+			}
 		}
 	}
 	note("groups", err)
+	var idle []flow.Topic
+	for _, name := range v.topicsByActivity() {
+		if t := (flow.Topic{Name: name, Partitions: len(v.Topic(name).Partitions)}); hasLag[name] {
+			g.Topics = append(g.Topics, t)
+		} else {
+			idle = append(idle, t)
+		}
+	}
+	g.Topics = append(g.Topics, idle...)
 	return g
 }
 
@@ -123,19 +134,25 @@ func (g *Group) inFlow() flow.Group {
 	for _, m := range g.Members {
 		out.Clients = append(out.Clients, m.ClientID)
 	}
+	bounds := map[string]string{}
+	for _, p := range g.behind() {
+		if !p.hasValidOffset { // its lag counts from the start of the log
+			bounds[p.Topic] = "up to "
+		}
+	}
 	for topic, lag := range g.lags() {
-		out.Lags[topic] = strconv.FormatInt(lag, 10)
+		out.Lags[topic] = bounds[topic] + strconv.FormatInt(lag, 10)
 	}
 	return out
 }
 
 // reportRecords adds the records of the picture's topics, and then those of the next ones.
 func (v view) reportRecords(ctx context.Context, p *reportPage) error {
-	defer func() { p.OmittedTopics = len(p.Picture.Topics) - len(p.Topics) }()
+	defer func() { p.OmittedTopics = p.Picture.Topics[len(p.Topics):] }()
 	for _, name := range p.Picture.Topics[:min(len(p.Picture.Topics), reportTopics)] {
 		records, note := v.newestRecords(ctx, name, reportRecords)
-		if err := ctx.Err(); err != nil {
-			return fmt.Errorf("records: %w", err)
+		if ctx.Err() != nil {
+			return errors.New("the time did not suffice for the records of all topics")
 		}
 		t := reportTopic{Name: name, Note: note}
 		for _, r := range records {

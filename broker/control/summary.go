@@ -14,8 +14,7 @@ import (
 
 	"weir/broker/internal/coordinator/group"
 	"weir/broker/internal/request/api"
-	"weir/protocol/record"
-	"weir/schema/recordjson"
+	"weir/controller"
 )
 
 // Summary describes the brokers' state for the output of a failed test.
@@ -248,7 +247,7 @@ func (g *Group) summary() string {
 // them, because clients choose those.
 func (v view) topicsByActivity() (names []string) {
 	for t := range v.Topics() {
-		if !strings.HasPrefix(t.Name, "__") && t.Name != v.server.SchemaTopic {
+		if _, isInternal := controller.InternalTopics[t.Name]; !isInternal && t.Name != v.server.SchemaTopic {
 			names = append(names, t.Name)
 		}
 	}
@@ -285,47 +284,6 @@ func (r *Record) printableHeaders(limit int) string {
 		headers = append(headers, fmt.Sprintf("%s=%s", h.Key, h.Value))
 	}
 	return printableUpTo(limit, []byte(strings.Join(headers, ", ")))
-}
-
-// newestRecords returns the last n records that a read_committed consumer gets, decoded and oldest first, and a remark.
-func (v view) newestRecords(ctx context.Context, topic string, n int) (newest []Record, note string) {
-	const lookBack, furthest = 16, 4096 // offsets, because markers and aborted records have some
-	for p := range int32(len(v.Topic(topic).Partitions)) {
-		b, err := v.bounds(ctx, topic, p)
-		var last []Record
-		hasOlder := true
-		for back := int64(max(lookBack, 2*n)); err == nil && len(last) < n && hasOlder && back <= furthest; back *= lookBack {
-			s := scan{topic: topic, partition: p, next: max(b.start, b.stable-back), end: b.stable, committed: true}
-			last, hasOlder = last[:0], s.next > b.start
-			err = v.scan(ctx, &s, batchBytes, func(r *record.Record) bool {
-				last = append(last[max(len(last)+1-n, 0):], copyRecord(topic, p, r))
-				return true
-			})
-		}
-		switch {
-		case err != nil:
-			note = ": incomplete: " + err.Error()
-		case b.stable < b.end:
-			note = cmp.Or(note, ": an open transaction hides records")
-		case len(last) == 0 && b.start < b.end:
-			note = cmp.Or(note, fmt.Sprintf(": partition %d ends with aborted or compacted records", p))
-		}
-		newest = append(newest, last...)
-		slices.SortStableFunc(newest, func(a, b Record) int { return cmp.Compare(a.Timestamp, b.Timestamp) })
-		newest = newest[max(len(newest)-n, 0):]
-	}
-	if len(newest) == 0 {
-		note = cmp.Or(note, ": empty")
-	}
-	// A registry that does not respond must not use up the caller's time.
-	ctx, cancel := context.WithTimeout(ctx, 200*time.Millisecond)
-	defer cancel()
-	if codec, err := v.control.openCodec(ctx, CodecOptions{Form: recordjson.Readable}); err == nil {
-		for i := range newest {
-			_ = codec.Decode(ctx, &newest[i]) // the bytes are shown instead
-		}
-	}
-	return newest, note
 }
 
 func readable(limit int, data, decoded []byte) string {

@@ -39,7 +39,6 @@ topics and groups are printed. Processes that it leaves are ended.`,
 	var explore exploreFlags
 	explore.add(c)
 	report := c.Flags().String("report", "", "if the command fails, save the flow, the summary and the newest records in this HTML `file`")
-	c.MarkFlagsMutuallyExclusive("explore", "report")
 	c.RunE = func(c *cobra.Command, args []string) error {
 		o := testrun.Options{
 			BrokerArgs: broker.arguments(args[:c.ArgsLenAtDash()]), Command: args[c.ArgsLenAtDash():],

@@ -2,6 +2,7 @@ package main
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"time"
 
@@ -31,6 +32,9 @@ func (f *exploreFlags) check(c *cobra.Command) error {
 		if !f.on && c.Flags().Changed(name) {
 			return fmt.Errorf("--%s requires --explore", name)
 		}
+	}
+	if f.on && c.Flags().Changed("report") {
+		return errors.New("--report describes one run, and --explore makes several: remove one of them")
 	}
 	if f.timeLimit <= 0 {
 		return fmt.Errorf("--time-limit %v: must be positive", f.timeLimit)

@@ -130,7 +130,7 @@ func TestRunFailingSuite(t *testing.T) {
 
 func TestRunReport(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "new", "report.html")
-	const script = `for i in $(seq 30); do echo "<script>$i"; done | weir produce orders; exit `
+	const script = `for i in $(seq 30); do echo "<script>$i"; done | weir produce __orders; exit `
 	_, errs := newSuiteRun(t, script+"7", "--report", path).start().end(7)
 	page, err := os.ReadFile(path)
 	if err != nil || !strings.Contains(errs, "the report is in "+path) {

@@ -18,7 +18,7 @@ func TestRunArguments(t *testing.T) {
 		"run --default-ports --port 1 -- true":  "[default-ports port]",
 		"run --config /dev/stdin -- true":       "the input is the command's",
 		"run --report a.properties -- true":     "ends with .html",
-		"run --report a.html --explore -- true": "[explore report]",
+		"run --report a.html --explore -- true": "--report describes one run",
 		"run /dev/stdin -- true":                "the input is the command's",
 		"run --default-ports --set listeners=PLAINTEXT://localhost:9093 -- true": "does not serve port 9092",
 		"run --default-ports --set schema.registry.listeners= -- true":           "does not serve port 8081",

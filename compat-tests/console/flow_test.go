@@ -26,8 +26,10 @@ func produceAs(t *testing.T, clients, id string, records ...*kgo.Record) {
 // flowIsLegible checks that each text of the picture is inside its box, as the browser's fonts draw it.
 func (b *browser) flowIsLegible() {
 	b.Helper()
-	if wide := b.eval(`[...document.querySelectorAll(".flow > g")].filter(g => g.getBBox().width > g.firstChild.getBBox().width + 1)
-		.map(g => g.textContent).join("; ")`); wide != "" {
+	if wide := b.eval(`[...document.querySelectorAll(".flow text")].filter(text => {
+			const inner = text.getBBox(), outer = text.closest(".flow > g").querySelector("rect").getBBox();
+			return inner.x < outer.x || inner.x + inner.width > outer.x + outer.width;
+		}).map(text => text.textContent).join("; ")`); wide != "" {
 		b.Errorf("these texts leave their boxes: %s", wide)
 	}
 	if b.eval(`(s => s.scrollWidth > s.clientWidth)(document.querySelector(".flow").parentNode)`) == "true" {
@@ -62,7 +64,7 @@ func TestFlow(t *testing.T) {
 
 	b.visit("/flow?client=checkout")
 	b.fill("Follow the key", "key", "customer-7")
-	b.sees("Found 2 records in 2 topics")
+	b.sees("Found 2 records. Searched 2 topics")
 	if got := b.eval(`[...document.querySelectorAll("td.value")].map(e => e.innerText.trim()).join()`); got != "placed,paid" {
 		t.Errorf("the records are %s", got)
 	}
@@ -106,11 +108,12 @@ func TestFlowOf200Topics(t *testing.T) {
 	b.sees("Flow of client service-3")
 	b.everyLook("flow of a client")
 	b.fill("Focus", "focus", topics[0])
-	b.sees("10 more arrows")
+	b.sees("10 arrows not drawn")
+	b.sees("All arrows")
 	b.flowIsLegible()
 	b.everyLook("flow of a topic")
 	b.visit("/flow/key?key=17")
-	b.sees("in 200 topics")
+	b.sees("Searched 200 topics")
 }
 
 // A report needs neither a server nor a script, and records stay text in it.

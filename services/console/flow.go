@@ -30,6 +30,7 @@ type flowPage struct {
 	Matches  []flow.Kind // of the parts with the typed name, if there are several
 	Choices  []string
 	Search   keyQuery
+	Pages    pager     // of the picture's rows
 	Since    time.Time // zero if the producers are unknown
 	Untraced bool      // the cluster does not track its producers
 	Gaps     []string  // sentences about what may be missing
@@ -68,6 +69,7 @@ func showFlow(k *cluster, r *http.Request) (*page, error) {
 		shown.Status = http.StatusNotFound
 	}
 	p.Picture = g.Picture(p.Focus, count)
+	p.Rows, p.Pages = pageOf(r, p.Rows)
 	p.Findings.Rows = p.Picture.Findings
 	if p.Focus != nil {
 		p.Search.Topics = strings.Join(p.Topics, ", ")
@@ -86,6 +88,7 @@ func (c *cluster) readFlow(ctx context.Context, p *flowPage) (*flow.Graph, error
 	}
 	g := &flow.Graph{}
 	g.Writers, p.Since, err = c.Writers(ctx)
+	g.Since = p.Since
 	if p.Untraced = errors.Is(err, client.ErrNoWriters); err != nil && !p.Untraced {
 		g.IsPartial, p.Gaps = true, append(p.Gaps, "Producers may be missing: "+safeText(err.Error())+".")
 	}
@@ -133,8 +136,7 @@ func (c *cluster) readFlowGroups(ctx context.Context, p *flowPage) (all []flow.G
 			group.Clients = append(group.Clients, m.ClientID)
 		}
 		for _, topic := range l.Topics() {
-			part := l.OfTopic(topic)
-			group.Lags[topic] = client.FormatLag(part.Sum(), part.IsExact(), count)
+			group.Lags[topic] = describeLag(l.OfTopic(topic))
 		}
 		all = append(all, group)
 	}
@@ -145,6 +147,23 @@ func (c *cluster) readFlowGroups(ctx context.Context, p *flowPage) (all []flow.G
 		p.Gaps = append(p.Gaps, "Groups may be missing, because their coordinator is offline.")
 	}
 	return all, nil
+}
+
+// describeLag prefers an upper bound to "unknown", which a group has until its first commit.
+func describeLag(l client.GroupLag) string {
+	var most int64
+	for _, p := range l.Partitions {
+		if p.Lag >= 0 {
+			continue
+		}
+		if most += p.End; l.Sum() > 0 || p.End < 0 || p.Committed >= 0 {
+			return client.FormatLag(l.Sum(), false, count)
+		}
+	}
+	if most > 0 {
+		return "up to " + count(most)
+	}
+	return count(l.Sum())
 }
 
 // partsOf returns the kinds of the parts that have each name.

@@ -11,6 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/client"
@@ -137,7 +138,10 @@ func (c *cluster) findKey(
 	if err != nil {
 		return nil, "", err
 	}
-	work := &scan{recordReader: c.records, topic: t, limit: keyRows + 1, time: budget, match: q.filter(ctx, &c.records.decoder)}
+	hasKey := q.filter(ctx, &c.records.decoder)
+	work := &scan{recordReader: c.records, topic: t, limit: keyRows + 1, time: budget, match: func(r *kgo.Record) bool {
+		return !r.Timestamp.Before(q.since) && hasKey(r) // later offsets can have earlier timestamps
+	}}
 	if _, err := work.place(ctx, &q); err != nil {
 		return nil, "", err
 	}
@@ -145,8 +149,10 @@ func (c *cluster) findKey(
 	if err == nil {
 		err = work.unreadable()
 	}
-	if more {
-		why = "The search has stopped before the end."
+	if more && len(rows) > keyRows {
+		why = "It has more matches than this page shows."
+	} else if more {
+		why = "The search has stopped before its end."
 	}
 	if matches := slices.DeleteFunc(rows, func(r row) bool { return r.TooLarge }); len(matches) < len(rows) {
 		rows, why = matches, why+" It skips batches that are too large."

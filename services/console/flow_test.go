@@ -55,6 +55,23 @@ func TestFlowOfCluster(t *testing.T) {
 	s.contains(s.get("/flow", 200), "at least 2 records")
 }
 
+// A partition without a committed offset counts, also while it is offline.
+func TestFlowLagOfUncommittedPartition(t *testing.T) {
+	b := brokertest.StartCluster(t, 3)
+	s, kafka := show(t, Config{}, b.Addrs()...), brokertest.Control(t, b)
+	s.create("orders", 2)
+	kafka.MoveLeader("orders", 0, 1)
+	kafka.MoveLeader("orders", 1, 3)
+	s.writeAs("shop", nil, &kgo.Record{Topic: "orders"}, &kgo.Record{Topic: "orders", Partition: 1})
+	if err := s.admin.CommitAllOffsets(t.Context(), "billing", kadm.Offsets{"orders": {0: {Topic: "orders", At: 1}}}); err != nil {
+		t.Fatal(err)
+	}
+	s.contains(s.get("/flow", 200), "lag up to 1")
+	kafka.Stop(3)
+	s.awaitText("/flow", "lag unknown")
+	s.contains(s.get("/group?id=billing", 200), "The end offset of 1 partition is unknown")
+}
+
 func TestFlowBeginsAgain(t *testing.T) {
 	b := brokertest.Start(t)
 	s, kafka := show(t, Config{}, b.Addr()), brokertest.Control(t, b)
@@ -106,7 +123,7 @@ func TestFollowKey(t *testing.T) {
 	write := func(topic, key, value string, partition int32, age time.Duration) *kgo.Record {
 		return &kgo.Record{Topic: topic, Key: []byte(key), Value: []byte(value), Partition: partition, Timestamp: time.Now().Add(-age)}
 	}
-	s.produce(write("orders", "17", "v-old", 0, 2*time.Hour), write("orders", "17", "v-placed", 0, 4*time.Minute),
+	s.produce(write("orders", "17", "v-placed", 0, 4*time.Minute), write("orders", "17", "v-old", 0, 2*time.Hour),
 		write("bills", "17", "v-billed", 1, 3*time.Minute), write("orders", "17", "v-shipped", 1, time.Minute),
 		write("bills", "170", "v-other", 0, time.Minute))
 	for query, want := range map[string]string{
@@ -134,7 +151,7 @@ func TestFollowKey(t *testing.T) {
 		many = append(many, write("many", "17", "x", 0, 0))
 	}
 	s.produce(many...)
-	s.contains(s.get("/flow/key?key=17", 200), "Found at least", "These are the oldest 200.", "Records may be missing from 1 topic")
+	s.contains(s.get("/flow/key?key=17", 200), "Found at least", "the oldest 200 of those found.", "Records may be missing from 1 topic", "more matches")
 	s.pages.searchTime = 0
 	s.contains(s.get("/flow/key?key=17", 200), "Nothing found so far", "Records may be missing from 3 topics")
 }

@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"time"
 
 	"weir/internal/report/findings"
 	"weir/internal/testkit/testseed"
@@ -71,6 +72,11 @@ func TestPicture(t *testing.T) {
 			t.Errorf("focus %v:\n got %q\nwant %q", focus, got, want)
 		}
 	}
+	g.Since = time.Unix(2, 0) // a broker has restarted after the first records of all writers but one
+	g.Writers[4].First = time.Unix(3, 0)
+	if got := describe(g.Picture(nil, number))[:2]; got[0] != bills || got[1] != "shop>orders: at least 9 records" {
+		t.Errorf("after a restart, the arrows are %q", got)
+	}
 	g.IsPartial = true
 	if got := describe(g.Picture(nil, number))[0]; got != "biller>bills: at least 7 records" {
 		t.Errorf("a partial graph has %q", got)
@@ -104,14 +110,22 @@ func TestRandomGraphs(t *testing.T) {
 		}
 		troubled := g.Topics[size-1].Name
 		g.Findings = []findings.Finding{{Name: findings.ProducerChurn, Topic: troubled}}
-		p, want := g.Picture(nil, number), 0
+		p, omitted := g.Picture(nil, number), 0
 		for end := range ends {
 			if slices.Contains(p.Topics[:p.Shown], end[0]) {
-				want++
+				omitted++
 			}
 		}
-		if len(p.arrows)+p.OmittedArrows != want || len(p.arrows) > 3*maxArrows || len(p.Topics) != size || p.Topics[0] != troubled {
-			t.Fatalf("%d arrows and %d omitted, want %d; topics %q", len(p.arrows), p.OmittedArrows, want, p.Topics)
+		omitted -= len(p.arrows)
+		for _, b := range p.boxes {
+			n, _ := strconv.Atoi(strings.Split(b.remark, " ")[0])
+			omitted -= n
+		}
+		if omitted != 0 || len(p.arrows) > 3*maxArrows || max(len(p.arrows), len(p.Rows)) != len(ends) {
+			t.Fatalf("of %d arrows, %d are drawn, %d are listed, and %d are not mentioned", len(ends), len(p.arrows), len(p.Rows), omitted)
+		}
+		if len(p.Topics) != size || p.Topics[0] != troubled {
+			t.Fatalf("the topics are %q", p.Topics)
 		}
 		checkSVG(t, p)
 	}

@@ -20,6 +20,8 @@ type Graph struct {
 	Findings []findings.Finding
 	// IsPartial is set if some writers may be missing, so that their records are lower bounds.
 	IsPartial bool
+	// Since is when the last broker began to count. An arrow with older records may lack those of that broker.
+	Since time.Time
 }
 
 // Topic is a topic of a Graph.
@@ -57,7 +59,7 @@ type Part struct {
 const (
 	maxTopics = 20
 	maxArrows = 40 // no further topic is added
-	// maxOfTopic limits the producers of each topic, and its groups, unless the picture has only few topics.
+	// maxOfTopic limits the producers of each topic, and its groups, if not all arrows fit and there are many topics.
 	maxOfTopic = 5
 )
 
@@ -66,19 +68,29 @@ type Picture struct {
 	// Topics are all that belong to the focus. The first Shown of them are drawn.
 	Topics []string
 	Shown  int
-	// OmittedArrows counts the producers and groups of the drawn topics that did not fit.
-	OmittedArrows int
-	Findings      []findings.Finding // whose names are in the picture
+	// Rows lists all arrows of the focus by topic, if the picture omits any.
+	Rows     []Row
+	Findings []findings.Finding // whose names are in the picture
 
 	boxes  []*box
 	arrows []*arrow
 	focus  *Part
 }
 
+// Row is an arrow in a table.
+type Row struct {
+	Topic    string
+	Other    Part   // the client or the group
+	Host     string // of a client that is the focus
+	IsHidden bool   // the user may not know the client
+	Text     string // its records or its lag
+}
+
 // label is the text of a box or an arrow.
 type label struct {
 	text, title string
 	findings    []findings.Finding
+	remark      string // about arrows that are not drawn
 }
 
 // boxKey identifies a box. A client has a box for each host only if it is the focus.
@@ -201,7 +213,7 @@ func (s *selection) addWriters() {
 		if a.text = s.number(a.weight) + " record"; a.weight != 1 {
 			a.text += "s"
 		}
-		if s.IsPartial {
+		if s.IsPartial || slices.ContainsFunc(all, func(w Writer) bool { return w.First.Before(s.Since) }) {
 			a.text = "at least " + a.text
 		}
 		last := slices.MaxFunc(all, func(a, b Writer) int { return a.Last.Compare(b.Last) })
@@ -296,21 +308,44 @@ func (s *selection) topics() (names []string) {
 	return names
 }
 
+func (s *selection) rows(topics []string) (rows []Row) {
+	for _, name := range slices.Sorted(slices.Values(topics)) {
+		for _, a := range slices.SortedFunc(slices.Values(slices.Concat(s.writes[name], s.reads[name])), compareEnds) {
+			other := a.from
+			if other.Kind == TopicKind {
+				other = a.to
+			}
+			rows = append(rows, Row{name, other.Part, other.host, other.isHidden, a.text})
+		}
+	}
+	return rows
+}
+
 // trim keeps what fits. It sorts by name, so that a picture changes only with what it shows.
 func (s *selection) trim() *Picture {
 	p := &Picture{Topics: s.topics(), focus: s.focus}
 	kept, most := map[*box]bool{}, max(maxOfTopic, maxArrows/max(len(p.Topics), 1))
+	if p.Rows = s.rows(p.Topics); len(p.Rows) <= maxArrows {
+		most = maxArrows
+	}
 	for _, name := range p.Topics[:min(len(p.Topics), maxTopics)] {
-		if len(p.arrows) >= maxArrows {
+		if len(p.arrows) >= maxArrows && len(p.Rows) > maxArrows {
 			break
 		}
-		p.Shown, kept[s.find(TopicKind, name)] = p.Shown+1, true
+		topic, omitted := s.find(TopicKind, name), 0
+		p.Shown, kept[topic] = p.Shown+1, true
 		for _, all := range [][]*arrow{s.writes[name], s.reads[name]} {
 			slices.SortFunc(all, func(a, b *arrow) int {
 				return cmp.Or(first(a.hasFindings(), b.hasFindings()), cmp.Compare(b.weight, a.weight), compareEnds(a, b))
 			})
-			p.arrows, p.OmittedArrows = append(p.arrows, all[:min(len(all), most)]...), p.OmittedArrows+max(len(all)-most, 0)
+			p.arrows, omitted = append(p.arrows, all[:min(len(all), most)]...), omitted+max(len(all)-most, 0)
 		}
+		if omitted > 0 {
+			topic.remark = quantity.Of(omitted, "arrow") + " not drawn"
+		}
+	}
+	if len(p.arrows) == len(p.Rows) {
+		p.Rows = nil
 	}
 	for _, a := range p.arrows {
 		kept[a.from], kept[a.to] = true, true

@@ -54,7 +54,7 @@ type drawing struct {
 }
 
 // SVG draws a picture that is not empty. The page must define the CSS colors --card, --ink, --soft, --line, --accent,
-// --tint and --bad, and can have an element with the id "findings" for p.Findings.
+// --tint and --bad, and have elements with the ids "findings" and "arrows" for p.Findings and p.Rows.
 func (p *Picture) SVG(links Links) (template.HTML, error) {
 	var d drawing
 	in := dagro.DefaultLayoutInput()
@@ -106,6 +106,9 @@ func (p *Picture) SVG(links Links) (template.HTML, error) {
 // shape returns the label's lines, with one for each name of its findings.
 func (l *label) shape() *shape {
 	s := &shape{Lines: []line{{Text: shorten(l.text), Title: printable(l.title), Color: "--soft"}}}
+	if l.remark != "" {
+		s.Lines = append(s.Lines, line{Text: l.remark, Link: "#arrows", Color: "--accent"})
+	}
 	for _, f := range findings.Merge(slices.Clone(l.findings)) {
 		if slices.ContainsFunc(s.Lines, func(l line) bool { return l.Text == string(f.Name) }) {
 			continue

@@ -18,7 +18,8 @@ type Writer struct {
 	Topic string `json:"-"`
 	// Records includes those of aborted transactions, but no duplicates that the broker has recognized.
 	Records int64     `json:"records"`
-	Last    time.Time `json:"last"` // when the broker last appended one
+	First   time.Time `json:"first"` // when the broker appended the first of them
+	Last    time.Time `json:"last"`
 	// IsHidden replaces Client for a user who may not describe TransactionalID, from which Java derives the client id.
 	IsHidden        bool   `json:"hidden,omitempty"`
 	TransactionalID string `json:"-"`

@@ -44,7 +44,7 @@ func (o *Observer) Appended(c *Conn, t *controller.Topic, records int64, txnID *
 	defer w.mu.Unlock()
 	entry, ok := w.table.Get(key)
 	if !ok {
-		entry = &flow.Writer{Client: who, Topic: t.Name}
+		entry = &flow.Writer{Client: who, Topic: t.Name, First: now}
 		_, _, evicted, _, isFull := w.table.SetEvicted(key, entry)
 		w.status.HasForgotten = w.status.HasForgotten || isFull && o.cfg.Image().TopicByID(evicted.topic) != nil
 	}
