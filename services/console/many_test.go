@@ -40,7 +40,12 @@ func TestManyTopics(t *testing.T) {
 	s.contains(s.get("/brokers", 200), "10 000")
 	used := testheap.Live() - before
 	s.pages.freeMemory()
-	if more := testheap.Live() - before; more > 1<<20 || used < 1<<20 {
+	more := testheap.Live() - before
+	for i := 0; i < 20 && more > 1<<20; i++ { // a closed client can stay reachable for a moment
+		<-time.After(50 * time.Millisecond)
+		more = testheap.Live() - before
+	}
+	if more > 1<<20 || used < 1<<20 {
 		t.Errorf("the console uses %d bytes, and %d when nobody looks", used, more)
 	}
 }
