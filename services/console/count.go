@@ -111,6 +111,9 @@ func (c *matchCount) result() countedNews {
 	} else if c.query.Partial {
 		bound, notes = "at least ", append(notes, "Some records cannot be searched.")
 	}
+	if hint := c.query.asStoredHint(); hint != "" {
+		notes = append(notes, hint)
+	}
 	if omitted := c.query.conditions.Omissions(); omitted != "" {
 		notes = append(notes, "While counting: "+omitted)
 	}

@@ -125,8 +125,8 @@ func (c *decoder) read(ctx context.Context, r *kgo.Record, p records.Part, most 
 	default:
 		out.Problem = sentence(err.Error())
 	}
-	if _, isOutage := errors.AsType[*remote.Unreachable](err); isOutage || out.Problem != "" {
-		out.cause = err
+	if !errors.Is(err, context.Canceled) {
+		out.cause, out.isLong = err, c.codec.IsLong(r, p, err)
 	}
 	return out
 }

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"errors"
 	"math"
 	"slices"
 	"strings"
@@ -13,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"weir/client/where"
+	"weir/internal/text/lazyregexp"
 	"weir/schema/records"
 )
 
@@ -20,6 +22,19 @@ import (
 type undecoded struct {
 	reason atomic.Value // a sentence, or "" if the filter has the reason
 	guess  atomic.Value // a warning of records.Codec.OnGuess
+	binary atomic.Value // a sentence about data that may have no schema, and was searched as it is stored
+}
+
+// judge returns the error of a part that does not match as it is stored. As in filters, data that may be a long has
+// none, so that it does not fail a file. isBinary extends that to other data.
+func (u *undecoded) judge(part content, isBinary bool) error {
+	if part.cause == nil || !part.isLong && !isBinary {
+		return part.cause
+	}
+	if u.binary.Load() == nil {
+		u.binary.Store(sentence(part.cause.Error()))
+	}
+	return nil
 }
 
 // why returns why a record could not be decoded, or "" if all could.
@@ -55,7 +70,7 @@ func (q *query) test(ctx context.Context, d *decoder) func(*kgo.Record) (bool, e
 			q.undecoded.guess.Store(warning)
 		}
 	}
-	text := strings.ToLower(q.Text)
+	key, text := newKeySearch(q.Key), strings.ToLower(q.Text)
 	if now, err := parseTime("0s", q.Zone, q.now); err == nil {
 		q.conditions.SetNow(now)
 	}
@@ -64,12 +79,12 @@ func (q *query) test(ctx context.Context, d *decoder) func(*kgo.Record) (bool, e
 			return false, nil
 		}
 		if q.Key != "" {
-			if matches, err := d.hasKey(ctx, r, q.Key); !matches {
+			if matches, err := d.hasKey(ctx, r, key, q.undecoded); !matches {
 				return false, err
 			}
 		}
 		if text != "" {
-			if matches, err := d.mentions(ctx, r, text); !matches {
+			if matches, err := d.mentions(ctx, r, text, q.undecoded); !matches {
 				return false, err
 			}
 		}
@@ -105,19 +120,74 @@ func (q *query) hints() []string {
 	} else if q.Skipped {
 		hints = append(hints, "Earlier in the search, the fields of some records were not searched, because they could not be decoded or compared.")
 	}
+	if hint := q.asStoredHint(); hint != "" {
+		hints = append(hints, hint)
+	}
 	return hints
 }
 
+// asStoredHint says that the search may have missed data with a schema, or returns "".
+func (q *query) asStoredHint() string {
+	why, _ := q.undecoded.binary.Load().(string)
+	if why == "" && !q.AsStored {
+		return ""
+	}
+	return strings.TrimSpace("Some keys or values were searched only as stored. They may be longs or other binary data, " +
+		"or have a schema that could not be applied. " + why)
+}
+
+// keySearch is a key that a user has typed.
+type keySearch struct {
+	text     string
+	isJSON   bool // an object or an array, in which white space does not count
+	isBinary bool // in hexadecimal, as pages show data without a schema
+}
+
+var shownAsBinary = lazyregexp.New(`^[0-9a-f]{2}( [0-9a-f]{2})+$`)
+
+func newKeySearch(text string) keySearch {
+	return keySearch{text, isJSON([]byte(text)), shownAsBinary().MatchString(text)}
+}
+
+// isWrittenAs reports whether the text of a key is the one that was typed.
+func isWrittenAs[T string | []byte](text T, key keySearch) bool {
+	return string(text) == key.text || key.isJSON && differsOnlyInSpace(text, key.text) && isJSON([]byte(text))
+}
+
+// differsOnlyInSpace compares text with valid JSON, without the white space outside of strings.
+func differsOnlyInSpace[T string | []byte](text T, valid string) bool {
+	const space = " \t\r\n"
+	for i, inString, isEscaped := 0, false, false; ; i, valid = i+1, valid[1:] {
+		if !inString {
+			for valid = strings.TrimLeft(valid, space); i < len(text) && strings.IndexByte(space, text[i]) >= 0; {
+				i++
+			}
+		}
+		if i == len(text) || valid == "" || text[i] != valid[0] {
+			return i == len(text) && valid == ""
+		}
+		inString = inString != (text[i] == '"' && !isEscaped)
+		isEscaped = text[i] == '\\' && !isEscaped
+	}
+}
+
 // hasKey reports whether a record has a key, as it is stored or as it is shown.
-func (c *decoder) hasKey(ctx context.Context, r *kgo.Record, key string) (bool, error) {
-	if string(r.Key) == key || unescaped(r.Key) == key {
+func (c *decoder) hasKey(ctx context.Context, r *kgo.Record, key keySearch, u *undecoded) (bool, error) {
+	if isWrittenAs(r.Key, key) || isWrittenAs(unescaped(r.Key), key) {
 		return true, nil
 	}
 	if c.asWritten(r, records.Key) {
 		return false, nil
 	}
-	shown, _ := c.decode(ctx, &kgo.Record{Topic: r.Topic, Key: r.Key, Headers: r.Headers}, inSearch)
-	return shown.Text == key, shown.cause
+	r = &kgo.Record{Topic: r.Topic, Key: r.Key, Headers: r.Headers}
+	shown, _ := c.decode(ctx, r, inSearch)
+	if shown.Text != key.text && key.text[0] == '"' { // only a record's page quotes a decoded string
+		shown, _ = c.decode(ctx, r, alone)
+	}
+	if isWrittenAs(shown.Text, key) {
+		return true, nil
+	}
+	return false, u.judge(shown, key.isBinary)
 }
 
 // unescaped returns JSON as pages show it if it has Unicode escapes, and otherwise "".
@@ -129,7 +199,7 @@ func unescaped(data []byte) (text string) {
 }
 
 // mentions reports whether a record contains text, in lower case.
-func (c *decoder) mentions(ctx context.Context, r *kgo.Record, text string) (bool, error) {
+func (c *decoder) mentions(ctx context.Context, r *kgo.Record, text string, u *undecoded) (bool, error) {
 	if where.Contains(r.Value, text) || where.Contains(r.Key, text) ||
 		where.ContainsString(unescaped(r.Value), text) || where.ContainsString(unescaped(r.Key), text) ||
 		slices.ContainsFunc(r.Headers, func(h kgo.RecordHeader) bool {
@@ -146,8 +216,12 @@ func (c *decoder) mentions(ctx context.Context, r *kgo.Record, text string) (boo
 		}
 	}
 	key, value := c.decode(ctx, r, inSearch)
-	return where.ContainsString(key.Text, text) || where.ContainsString(value.Text, text) ||
-		where.ContainsString(value.Words, text), cmp.Or(value.cause, key.cause)
+	if where.ContainsString(key.Text, text) || where.ContainsString(value.Text, text) ||
+		where.ContainsString(value.Words, text) {
+		return true, nil
+	}
+	// One in 256 binary keys begins like a schema ID, and the text is usually meant for the values.
+	return false, cmp.Or(u.judge(value, false), u.judge(key, errors.Is(key.cause, records.ErrNoRegistry)))
 }
 
 // fields returns a record for filters and columns. A part that is not wanted or cannot be decoded stays

@@ -27,6 +27,7 @@ type query struct {
 	Zone      string // minutes from the browser's time to UTC, and perhaps a comma and the zone's name
 	Looked    int64  // records that the pages before this one have searched in vain
 	Skipped   bool   // those pages could not decode some of them
+	AsStored  bool   // those pages have searched some binary data only as it is stored
 	Found     int64  // matches on the pages before this one
 	Partial   bool   // those pages have passed records without knowing whether they match
 	Stopped   bool   // the user has stopped the search
@@ -47,7 +48,7 @@ func parseQuery(v url.Values, now time.Time) (q query, err error) {
 		Text: v.Get("text"), Where: strings.TrimSpace(v.Get("where")), Next: v.Get("next"), Zone: v.Get("zone"),
 		Columns: strings.TrimSpace(v.Get("columns")), Until: strings.TrimSpace(v.Get("until")),
 		UntilZone: v.Get("until-zone"), Stopped: v.Get("stopped") != "", Skipped: v.Has("skipped"),
-		Partial: v.Has("partial"), now: now}
+		Partial: v.Has("partial"), AsStored: v.Has("stored"), now: now}
 	number := func(name string) int64 {
 		n, _ := strconv.ParseInt(v.Get(name), 10, 64) // only the console's links have these
 		return min(max(n, 0), 1<<60)

@@ -244,6 +244,9 @@ func (p *recordsPage) linkRest(position string) {
 	if q.Skipped || q.undecoded.reason.Load() != nil {
 		at = append(at, "skipped", "1")
 	}
+	if q.asStoredHint() != "" {
+		at = append(at, "stored", "1")
+	}
 	if p.isPartial() {
 		at = append(at, "partial", "1")
 	}

@@ -16,7 +16,7 @@ func TestSearchAllocatesNothingForOtherRecords(t *testing.T) {
 	}
 	r := &kgo.Record{Key: []byte("Key"), Headers: []kgo.RecordHeader{{Key: "From", Value: []byte("Shop")}},
 		Value: []byte(`{"order":7,"total":120.5,"customer":{"city":"Köln"},"items":[{"sku":"A-1"},{"sku":"B-7"}]}`)}
-	for _, q := range []query{{Key: "other"}, {Text: "Paris"}, {Where: "total > 999 or customer.city ~ Paris or items.sku = C"}} {
+	for _, q := range []query{{Key: "other"}, {Key: `{"id": 17}`}, {Text: "Paris"}, {Where: "total > 999 or customer.city ~ Paris or items.sku = C"}} {
 		var err error
 		if q.conditions, err = where.Parse(q.Where); err != nil {
 			t.Fatal(err)

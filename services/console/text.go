@@ -38,7 +38,8 @@ type content struct {
 	Exact   bool   // Text is complete, and means the same as the data if it is pasted
 	Dumped  bool   // Text has lines of hexadecimal numbers, which must not be broken
 
-	cause error // why data that probably has a schema is not decoded
+	cause  error // why data that names a schema is not decoded
+	isLong bool  // the cause says that the data only seems to name one: see records.Codec.IsLong
 }
 
 // Plain reports whether Text is what the producer wrote, not a description of it.

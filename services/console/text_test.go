@@ -23,7 +23,7 @@ func TestEscapesInJSON(t *testing.T) {
 			t.Errorf("%s is shown as %s, want %s", stored, got, want)
 		}
 	}
-	if found, _ := new(decoder).mentions(t.Context(), &kgo.Record{Value: []byte(`{"name":"\u674e"}`)}, "李"); !found {
+	if found, _ := new(decoder).mentions(t.Context(), &kgo.Record{Value: []byte(`{"name":"\u674e"}`)}, "李", nil); !found {
 		t.Error("a search does not find what the page shows")
 	}
 }
