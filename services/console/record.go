@@ -47,6 +47,7 @@ type recordPage struct {
 	Headers    []header
 	First, End int64
 	TooLarge   string // the command that reads the record, if not even its beginning can be shown
+	Limit      string // that its batch exceeds
 	Unread     bool   // the headers come after too large a value
 	Last       bool   // the link led to no further record
 	Refusal    string // the permission that the user lacks to read the record
@@ -60,7 +61,8 @@ func (s *Console) record(k *cluster, r *http.Request) (*page, error) {
 			detail, found, first, end, err = k.records.find(r)
 		}
 	}
-	if large := (*tooLarge)(nil); err != nil && !errors.As(err, &large) && !client.IsDenied(err) {
+	large, isLarge := errors.AsType[*tooLarge](err)
+	if err != nil && !isLarge && !client.IsDenied(err) {
 		return nil, err
 	}
 	partition, offset, _ := position(r)
@@ -83,7 +85,7 @@ func (s *Console) record(k *cluster, r *http.Request) (*page, error) {
 			return nil, missing
 		}
 		if err != nil {
-			p.TooLarge = s.shell("consume " + detail.Topic)
+			p.TooLarge, p.Limit = s.shell("consume "+detail.Topic), size(large.most)
 		}
 		return &page{Template: "record", Title: detail.Topic, Section: "topics", Data: p}, nil
 	}

@@ -152,6 +152,21 @@ func (p *recordsPage) Found() (n int) {
 	return n
 }
 
+// SkippedSize returns a size that all batches exceed which the page has not searched, or "" if there are none. The
+// limit depends on the process's memory, and on whether a batch is compressed.
+func (p *recordsPage) SkippedSize() string {
+	least := 0
+	for _, r := range p.Rows {
+		if r.TooLarge {
+			least = min(cmp.Or(least, r.limit), r.limit)
+		}
+	}
+	if least == 0 {
+		return ""
+	}
+	return size(least)
+}
+
 func (s *Console) records(k *cluster, r *http.Request) (*page, error) {
 	ctx := r.Context()
 	t, err := k.topic(ctx, r.PathValue("topic"))

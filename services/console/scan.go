@@ -69,7 +69,8 @@ type row struct {
 	Cells        []content // for scan.columns
 	Headers      int
 	State        fetch.TxnState
-	TooLarge     bool // the batch of the record is larger than maxResponse
+	TooLarge     bool // the console does not load the batch of the record
+	limit        int  // bytes that such a batch exceeds
 	isDeadLetter bool
 }
 
@@ -366,5 +367,5 @@ func (t *tooLarge) row(partition int32, begin int64) row {
 		text = "A record of " + text + ". Open it to see how it begins."
 	}
 	return row{Partition: partition, Offset: max(begin, t.batch.BaseOffset()), Time: t.time, TooLarge: true,
-		State: t.state, Value: content{Kind: "too large", Text: text}}
+		limit: t.most, State: t.state, Value: content{Kind: "too large", Text: text}}
 }
