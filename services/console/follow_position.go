@@ -105,10 +105,12 @@ func (f *follower) locate(ctx context.Context, t kadm.TopicDetail, gaps *liveGap
 			at.next = b.End
 		} else if at.next > intact {
 			gaps.truncated.add(number, intact, at.next)
+			f.marks.forget(func(id rowID) bool { return id.partition == number && id.offset >= intact })
 			at.next = intact
 		}
 		gaps.deleted.add(number, at.next, b.Start)
 		at.next, at.epoch = max(at.next, b.Start), max(at.epoch, t.Partitions[number].LeaderEpoch)
+		f.marks.noteBounds(number, b)
 		if at.next < b.End {
 			behind = append(behind, &cursor{partition: number, start: b.Start, end: b.End, next: at.next})
 		}
@@ -174,7 +176,7 @@ func (g *liveGaps) sentences() (all []string) {
 		}
 	}
 	describe(g.unplaced, "Up to %s not shown, from partitions that could not be read when this list began")
-	describe(g.truncated, "Up to %s lost in a truncation of the log, though this list may have shown them")
+	describe(g.truncated, "Up to %s removed by a reset or truncation of the log, though this list may have shown them")
 	describe(g.deleted, "Up to %s deleted before this list could show them")
 	describe(g.skipped, "Up to %s skipped, because more arrived than this page can show")
 	return all

@@ -5,12 +5,16 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"html"
+	"maps"
 	"net/http"
+	"net/http/httptest"
 	"regexp"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -90,6 +94,7 @@ func TestFollow(t *testing.T) {
 type livePage struct {
 	*setup
 	address, position string
+	statuses          string // all so far
 }
 
 func (s *setup) openLive(path string) *livePage {
@@ -98,7 +103,7 @@ func (s *setup) openLive(path string) *livePage {
 	if m == nil {
 		s.Fatalf("%s is not live", path)
 	}
-	return &livePage{s, html.UnescapeString(m[1]), m[2]}
+	return &livePage{s, html.UnescapeString(m[1]), m[2], ""}
 }
 
 // resume connects until it has so many more rows, and returns their texts and the gaps.
@@ -112,6 +117,7 @@ func (p *livePage) resume(want int) (rows, gaps string) {
 	for strings.Count(rows, "<tr") < want {
 		news := nextEvent(p.T, lines)
 		rows, gaps, p.position = rows+news.Rows, gaps+strings.Join(news.Gaps, " "), cmp.Or(news.Position, p.position)
+		p.statuses += news.Status
 	}
 	if n := strings.Count(rows, "<tr"); n != want {
 		p.Errorf("%d rows, want %d", n, want)
@@ -157,7 +163,7 @@ func TestLiveContinuesAtItsPosition(t *testing.T) {
 	at := must(parseLivePosition(p.position))
 	at.places[0].next, at.places[1].next = 4, 9
 	p.position = at.String()
-	p.expect("truncation of the log, though this list may have shown them: partition 1, offsets 1 to 8.", "kept")
+	p.expect("reset or truncation of the log, though this list may have shown them: partition 1, offsets 1 to 8.", "kept")
 
 	must(s.admin.DeleteTopic(t.Context(), "a"))
 	s.create("a", 1)
@@ -167,6 +173,71 @@ func TestLiveContinuesAtItsPosition(t *testing.T) {
 	for _, wrong := range []string{"x", at.topicID, at.topicID + ".1"} {
 		if _, err := parseLivePosition(wrong); err == nil {
 			t.Errorf("the position %q is accepted", wrong)
+		}
+	}
+}
+
+func TestLiveSearchSkipsOnlyForNewerMatches(t *testing.T) {
+	s := start(t)
+	s.create("a", 1)
+	p := s.openLive("/topics/a?order=live&key=a")
+	write := func(key, value string, n int) {
+		var all []*kgo.Record
+		for range n {
+			all = append(all, &kgo.Record{Topic: "a", Key: []byte(key), Value: []byte(value)})
+		}
+		s.produce(all...)
+	}
+	write("a", "first", followingRows+1)
+	write("b", "other", 30_000)
+	write("a", "last", 1)
+	if _, gaps := p.resume(followingRows + 2); gaps != "" {
+		t.Errorf("the gaps are %q", gaps)
+	}
+	s.contains(p.statuses, "The search is behind by up to "+count(30_002)+" records.")
+
+	write("a", "many", 2*followingRows+7)
+	_, gaps := p.resume(2 * followingRows)
+	s.contains(gaps, "Up to 7 records skipped, because more arrived than this page can show")
+}
+
+func TestLiveUpdatesMarksOfTransactions(t *testing.T) {
+	s := start(t)
+	s.create("a", 1)
+	k, release := s.enter()
+	defer release()
+	r := httptest.NewRequest(http.MethodGet, "/?order=live", nil)
+	r.SetPathValue("topic", "a")
+	f := must(k.records.newFollower(t.Context(), r, ""))
+	f.time = patience
+	var producers []*kgo.Client
+	for i := range 3 {
+		c := s.newClient(kgo.TransactionalID(fmt.Sprint(i)), kgo.TransactionTimeout(10*time.Minute))
+		if err := errors.Join(c.BeginTransaction(), c.ProduceSync(t.Context(), &kgo.Record{Topic: "a"}).FirstErr()); err != nil {
+			t.Fatal(err)
+		}
+		producers = append(producers, c)
+	}
+	s.produce(&kgo.Record{Topic: "a", Value: []byte("plain")})
+	if news := f.nextNews(t.Context()); strings.Count(news.Rows, ">uncommitted<") != 3 || !strings.Contains(news.Rows, "plain") {
+		t.Fatalf("the page gets %+v", news)
+	}
+	if news := f.nextNews(t.Context()); news.Marks != nil {
+		t.Errorf("the marks of open transactions become %q", news.Marks)
+	}
+	for i, c := range producers {
+		if err := c.EndTransaction(t.Context(), i != 2); err != nil {
+			t.Fatal(err)
+		}
+	}
+	s.awaitCommitted("a", 7)
+	must(s.admin.DeleteRecords(t.Context(), kadm.Offsets{"a": {0: {Topic: "a", At: 1}}}))
+	reconnected := must(k.records.newFollower(t.Context(), r, f.sent+" 0-0 0-1 0-2"))
+	reconnected.time = patience
+	for _, f := range []*follower{f, reconnected} {
+		want := map[string]string{"0-0": unknownOutcome, "0-1": "", "0-2": "aborted"}
+		if news := f.nextNews(t.Context()); !maps.Equal(news.Marks, want) || news.Rows != "" {
+			t.Errorf("the page gets %+v", news)
 		}
 	}
 }

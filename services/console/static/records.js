@@ -134,8 +134,14 @@ function follow(area) {
     gaps.textContent = (++gapCount === 1 ? "This list has a gap. " : `This list has ${gapCount} gaps. The latest: `) + why;
     gaps.hidden = false;
   };
+  const uncommitted = () => Array.from(rows.querySelectorAll("[data-id] [data-state=uncommitted]"), mark => [mark.closest("tr").dataset.id, mark]).reverse();
   const show = news => {
     position = news.Position || position;
+    for (const [id, mark] of uncommitted()) {
+      const state = news.Marks?.[id];
+      if (state === "") mark.remove();
+      else if (state) mark.textContent = mark.dataset.state = state;
+    }
     for (const row of news.IsRecreated ? rows.querySelectorAll("[data-id]") : []) { // its offset is another record's now
       row.className = "gone";
       delete row.dataset.id;
@@ -164,7 +170,7 @@ function follow(area) {
       status.textContent = isPaused ? "Paused." : "Paused while a record is expanded.";
     } else if (!events) {
       status.textContent = waiting;
-      events = openEvents(area.dataset.follow, status, show, () => position);
+      events = openEvents(area.dataset.follow, status, show, () => [position, ...uncommitted().map(([id]) => id)].join(" "));
       events.signal.addEventListener("abort", () => {
         if (!events) return;
         isPaused = true; // by the server
