@@ -74,7 +74,11 @@ func TestWholeSearch(t *testing.T) {
 		b.sees("A record is unreadable, so the file would be incomplete. Partition 0, offset 16000")
 		b.visit("/topics/orders?where=rest>0")
 		b.failsToDownload("#save") // after much of the file was sent
+		b.sees("The download failed. A record is unreadable, so the file would be incomplete. Partition 0, offset 16000")
+		b.sees("To save the others, choose “skip unreadable records”")
+		b.everyLook("failed download")
 		b.downloads("#save-readable", "orders.jsonl", hasLines(12_000))
+		b.equals(`document.querySelectorAll("#unsaved").length`, "0")
 	})
 
 	t.Run("shared URL", func(t *testing.T) {

@@ -92,6 +92,8 @@ type Console struct {
 	redriven *userLimit
 	sent     sentForms
 
+	downloads downloadOutcomes
+
 	public *url.URL          // Config.URL
 	root   string            // how links begin: the prefix, then /clusters/ and the cluster's name if it has one
 	linker *strings.Replacer // adds root to the links of a page; nil likewise

@@ -49,6 +49,7 @@ func (s *Console) addRoutes() {
 	s.page("/", func(*cluster, *http.Request) (*page, error) { return nil, notFound("Page not found.") })
 	s.admit("GET /topics/{topic}/{partition}/{offset}/{part}", s.download)
 	s.admit("GET /topics/{topic}/file", s.saveRecords)
+	s.events("GET /topics/{topic}/download", s.reportDownload)
 	s.events("GET /topics/{topic}/count", s.countMatches)
 	s.events("/topics/{topic}/follow", s.followRecords)
 	s.page("GET /trace", s.trace)

@@ -32,6 +32,9 @@ var errTooManySweeps = &failure{http.StatusServiceUnavailable,
 // saveRecords sends the committed records of all pages of a search, as a file with a line of JSON for each.
 // The file is complete, or the response fails.
 func (s *Console) saveRecords(k *cluster, w http.ResponseWriter, r *http.Request) {
+	var why string
+	end := s.downloads.begin(k.caller.User, r)
+	defer func() { end(why) }()
 	if !s.saving.take(k.caller.User) {
 		s.render(w, k, failed(errTooManySweeps))
 		return
@@ -51,6 +54,9 @@ func (s *Console) saveRecords(k *cluster, w http.ResponseWriter, r *http.Request
 	if !out.hasBegun {
 		s.render(w, k, failed(err))
 		return
+	}
+	if why = fmt.Sprint(failed(err).Data); r.Context().Err() != nil && revocation(ctx) == nil {
+		why = "It was canceled, or the connection was lost."
 	}
 	s.config.Log.Warn("a download of records is incomplete", "topic", out.topic, "error", err)
 	out.abort(r, err)

@@ -3,6 +3,7 @@ package console
 import (
 	"encoding/json"
 	"fmt"
+	"io"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -88,5 +89,37 @@ func TestSaveUndecodableRecord(t *testing.T) {
 		if file := s.source("/topics/t/file?"+query, 200); strings.Count(file, "\n") != want {
 			t.Errorf("%q: want %d records:\n%s", query, want, file)
 		}
+	}
+}
+
+func TestOutcomeOfDownload(t *testing.T) {
+	s := startWithSchemas(t)
+	s.create("t", 1)
+	var all []*kgo.Record
+	for range 5000 {
+		all = append(all, &kgo.Record{Topic: "t", Value: []byte(`{"n":1}`)})
+	}
+	s.produce(append(all, &kgo.Record{Topic: "t", Value: []byte("\x00\x00\x00\x00\x63\x02")})...)
+	resp := must(http.Get(s.url + "/topics/t/file?where=n=1&download=a"))
+	defer resp.Body.Close()
+	if _, err := io.Copy(io.Discard, resp.Body); err == nil {
+		t.Error("the file looks complete")
+	}
+	s.awaitText("/topics/t/download?download=a", "Partition 0, offset 5000")
+	s.source("/topics/t/file?where=n=1&unreadable=skip&download=b", 200)
+	s.awaitText("/topics/t/download?download=b", `{"Ended":true,"Failure":""}`)
+	s.get("/topics/t/download?download=c", http.StatusNotFound)
+}
+
+func TestDownloadOutcomesAreBoundedAndPrivate(t *testing.T) {
+	var d downloadOutcomes
+	r := httptest.NewRequest(http.MethodGet, "/?download=a", nil)
+	d.begin("running", r)
+	for range 2 * keptDownloads {
+		d.begin("ended", r)("")
+	}
+	_, isKept := d.find("running", "a")
+	if _, isShared := d.find("other", "a"); !isKept || isShared || len(d.all) != keptDownloads {
+		t.Errorf("kept %t, shared %t, %d outcomes", isKept, isShared, len(d.all))
 	}
 }

@@ -83,7 +83,35 @@ async function countRest(area, counter) {
   if (!last.Ended) found.textContent = last.Text + (signal.aborted ? " The count was stopped." : " The count failed. " + (why || "The server is not responding."));
 }
 
+// watchDownload says above an area why the download of a link has failed. The browser would discard the reason.
+async function watchDownload(area, link) {
+  const url = new URL(link.href), id = crypto.getRandomValues(new Uint32Array(2)).join("-");
+  url.searchParams.set("download", id);
+  link.href = url;
+  document.getElementById("unsaved")?.remove();
+  const report = text => {
+    document.getElementById("unsaved")?.remove();
+    const note = Object.assign(make("p", "problem", text), {id: "unsaved", role: "alert"});
+    area.before(note);
+    note.scrollIntoView({block: "nearest"});
+  };
+  for (let misses = 0; misses < 20; misses++) {
+    await new Promise(done => setTimeout(done, 1000));
+    let outcome;
+    try {
+      const signal = AbortSignal.timeout(10000);
+      const answer = await fetch(new URL("download?download=" + id, url), {headers: {Accept: "text/event-stream"}, signal});
+      if (isDenied(answer)) break;
+      await readEvents(answer, signal, news => { outcome = news; });
+    } catch { /* it counts as a miss */ }
+    if (outcome?.Ended) return outcome.Failure && report("The download failed. " + outcome.Failure);
+    if (outcome) misses = 0;
+  }
+  report("The console cannot tell whether the download is complete. Check your browser's list of downloads.");
+}
+
 document.querySelector(".query + #live")?.addEventListener("click", e => {
+  if (e.target.matches("#save, #save-readable")) return watchDownload(e.currentTarget, e.target);
   if (e.target.id === "count") return countRest(e.currentTarget, e.target.parentNode);
   const step = e.target.closest(".extends, [data-further]");
   if (!step || e.ctrlKey || e.metaKey || e.shiftKey) return;
