@@ -25,7 +25,7 @@
 // of its key, value and headers, and links to the rest. The standalone console cannot measure a broker's
 // throughput and latency, so it shows how fast the logs grow and the latency of its own requests.
 //
-// A search lists batches over 16 MB without looking into them, so that their records can be opened. The
+// A search lists batches over its size limit without looking into them, so that their records can be opened. The
 // fields of its filter become columns, unless the user chooses up to 12 others. An import validates the whole
 // file before it writes, with the checks of write_rules.go.
 //
