@@ -18,8 +18,10 @@ import (
 	"weir/internal/text/spelling"
 )
 
-// focusChoices limits the names that the field of the focus suggests.
-const focusChoices = 2000
+const (
+	focusChoices    = 2000 // names that the field of the focus suggests
+	suggestedTopics = 4000 // bytes of the focus's topics in the key search, which must fit into an address
+)
 
 type flowPage struct {
 	*flow.Picture
@@ -71,8 +73,8 @@ func showFlow(k *cluster, r *http.Request) (*page, error) {
 	p.Picture = g.Picture(p.Focus, count)
 	p.Rows, p.Pages = pageOf(r, p.Rows)
 	p.Findings.Rows = p.Picture.Findings
-	if p.Focus != nil {
-		p.Search.Topics = strings.Join(p.Topics, ", ")
+	if names := strings.Join(p.Topics, ", "); p.Focus != nil && len(names) <= suggestedTopics {
+		p.Search.Topics = names
 	}
 	if !p.IsEmpty() {
 		p.SVG, err = p.Picture.SVG(flowLinks)
