@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"encoding/json"
 	"fmt"
+	"net/url"
 	"path/filepath"
 	"slices"
 
@@ -30,6 +31,16 @@ func serviceScenes() []scene {
 				"kafka-consumer-groups", "--describe", "--all-groups"), groups},
 			{lists("console: topics", "/", `<tr data-id="topic-`), topics},
 			{lists("console: groups", "/groups", `<tr data-id="group-`), groups},
+			{probe{name: "console: flow", run: func(t *trial) float64 {
+				page, used := t.console("/flow")
+				expectAny(page, "<title>group group-")
+				return used
+			}}, groups},
+			{probe{name: "console: follow a key", run: func(t *trial) float64 {
+				page, used := t.console("/flow/key?" + url.Values{"key": {string(t.orderRecords(1, "")[0].Key)}, "since": {""}}.Encode())
+				expectAny(page, `<td class="n offset">`)
+				return used
+			}}, topics},
 			{weir: probe{name: "`/metrics`", run: func(t *trial) float64 {
 				page, used := t.console("/metrics")
 				expectText(page, "\nkafka_consumergroup_lag{", t.n)
@@ -37,6 +48,9 @@ func serviceScenes() []scene {
 			}}},
 			{weir: probe{name: "tests: summary", run: func(t *trial) float64 {
 				return costOf(t.server.broker, func() { expectAny(t.post(t.server.urls.ControlURL+"/summary/get", object{}), "group-") })
+			}}},
+			{weir: probe{name: "tests: report", run: func(t *trial) float64 {
+				return costOf(t.server.broker, func() { expectAny(t.post(t.server.urls.ControlURL+"/report/get", object{}), "group-") })
 			}}},
 			{weir: probe{name: "restart, and list all offsets", run: func(t *trial) float64 {
 				return t.restart(func() { t.expectRecords(t.server.broker, t.n, numbered("topic-", t.n)...) })
