@@ -248,6 +248,9 @@ func (c Codec) Edit(ctx context.Context, r *kgo.Record, p Part, json []byte) err
 // Latest returns the latest version of a subject, or else its schema file, or else ErrNoSchema.
 func (c Codec) Latest(ctx context.Context, subject string) (Ref, error) {
 	if c.Registry != nil {
+		if err := denial(c.Registry.MayRead, "Read", subject); err != nil {
+			return Ref{}, err
+		}
 		v, err := c.Registry.FindLatest(ctx, subject)
 		switch {
 		case err != nil:

@@ -29,6 +29,10 @@ const (
 // Registry is a client of a schema registry. It caches schemas.
 type Registry struct {
 	*remote.Client
+	// MayDescribe and MayRead are the user's permissions on a subject, or nil if they are unknown. They spare
+	// requests that would be denied, and tell a subject that is hidden from one that does not exist.
+	MayDescribe, MayRead func(subject string) bool
+
 	forCommand bool
 
 	lock     sync.Mutex                       // makes the checks and changes of the caches atomic
@@ -69,6 +73,14 @@ func NewForCommand(c remote.Config) *Registry {
 func (r *Registry) ForUser(transport http.RoundTripper) *Registry {
 	return &Registry{Client: r.Client.ForUser(transport), schemas: r.schemas, forValues: remote.NewCache[int32, bool](maxGrants),
 		grants: remote.NewCache[schemaKey, parsed](maxGrants), failures: remote.NewCache[schemaKey, error](maxMissing)}
+}
+
+// denial returns the error for a permission that the user is known to lack on a subject, or nil.
+func denial(may func(subject string) bool, operation, subject string) error {
+	if may == nil || may(subject) {
+		return nil
+	}
+	return &remote.Refusal{Status: http.StatusForbidden, Message: "your user lacks " + operation + " on subject " + subject}
 }
 
 // schemaKey identifies a cached schema.

@@ -112,6 +112,12 @@ func IsNotFound(err error) bool {
 	return ok && refusal.Status == http.StatusNotFound
 }
 
+// IsForbidden reports whether a registry has denied a request.
+func IsForbidden(err error) bool {
+	refusal, ok := errors.AsType[*Refusal](err)
+	return ok && refusal.Status == http.StatusForbidden
+}
+
 // IsUnknownID reports whether a registry has responded that it has no schema with an id. Unlike
 // IsNotFound, it is false for the status 404 of a server that is not a registry.
 func IsUnknownID(err error) bool {

@@ -34,7 +34,7 @@ func (c *Client) ListRelated(
 		subject, isReferenced := names[i], i >= direct
 		versions, err := whole.listAllVersions(ctx, subject)
 		// A schema can outlive its subject, as after a test broker's reset.
-		if IsUnknownSubject(err) || isForbidden(err) && !isReferenced && !slices.Contains(owners, subject) {
+		if IsUnknownSubject(err) || IsForbidden(err) && !isReferenced && !slices.Contains(owners, subject) {
 			continue
 		} else if err != nil {
 			return nil, fmt.Errorf("cannot list the versions of subject %.200s: %w", subject, err)

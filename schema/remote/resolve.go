@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/http"
 	"net/url"
 	"slices"
 	"strings"
@@ -66,7 +65,7 @@ func (c *Client) Resolve(ctx context.Context, id schema.ID, subjects ...string) 
 	for i, name := range matches {
 		found, err := whole.getResolved(ctx, path, name)
 		switch {
-		case err != nil && (len(matches) == 1 || !isForbidden(err)):
+		case err != nil && (len(matches) == 1 || !IsForbidden(err)):
 			return Resolved{}, err
 		case err == nil && i == 0:
 			first = found
@@ -147,11 +146,11 @@ func (c *Client) ListRegistrations(ctx context.Context, id schema.ID) ([]Registr
 	}
 	running.Wait()
 	all = slices.DeleteFunc(all, func(r Registration) bool { return len(r.Subjects) == 0 })
-	isAllDenied := !slices.ContainsFunc(errs, func(err error) bool { return !isForbidden(err) })
+	isAllDenied := !slices.ContainsFunc(errs, func(err error) bool { return !IsForbidden(err) })
 	for i, err := range errs {
 		switch {
 		case err == nil || IsUnknownID(err):
-		case !isForbidden(err), len(all) == 0 && (isAllDenied || qualify(places[i].Context) == defaultContext):
+		case !IsForbidden(err), len(all) == 0 && (isAllDenied || qualify(places[i].Context) == defaultContext):
 			return nil, err
 		}
 	}
@@ -220,11 +219,6 @@ func (c *Client) withoutContext() (whole *Client, name string) {
 	return whole, name
 }
 
-func isForbidden(err error) bool {
-	r, ok := errors.AsType[*Refusal](err)
-	return ok && r.Status == http.StatusForbidden
-}
-
 // findContexts returns the contexts in which one of the wanted subjects has the schema at path, or else
 // all that have such a schema. Each is in the form ":.name:".
 func findContexts(
@@ -245,7 +239,7 @@ func findContexts(
 		switch err := errs[i]; {
 		case IsNotFound(err) || IsUnknownID(err):
 			continue
-		case err != nil && !isForbidden(err):
+		case err != nil && !IsForbidden(err):
 			return nil, false, err
 		case slices.ContainsFunc(subjects[i], func(s string) bool { return slices.Contains(wanted, strings.TrimPrefix(s, name)) }):
 			owners = append(owners, name)
