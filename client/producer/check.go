@@ -7,9 +7,11 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"weir/internal/text/doubt"
+	"weir/internal/text/quantity"
 	"weir/protocol/record"
 )
 
@@ -34,6 +36,24 @@ func (l *Limits) Check(r *kgo.Record) error {
 	return doubt.New(fmt.Sprintf("timestamp %s is further in the %s than the topic's %s allows",
 		r.Timestamp.UTC().Format(time.RFC3339), direction, config),
 		doubt.Choice{To: "give all records the current time", Flag: "--current-time"})
+}
+
+// CheckPartition rejects a partition that cannot acknowledge a write with acks=all at present. A producer would
+// retry until its timeout.
+func (l *Limits) CheckPartition(p kadm.PartitionDetail) error {
+	var problem string
+	switch needed := min(l.minInSync, int64(len(p.Replicas))); { // as in Kafka
+	case p.Leader < 0:
+		problem = "is offline"
+	case int64(len(p.ISR)) < needed:
+		problem = fmt.Sprintf("has %s, and min.insync.replicas requires %d", quantity.Of(len(p.ISR), "in-sync replica"), needed)
+	default:
+		return nil
+	}
+	for i, broker := range p.OfflineReplicas {
+		problem += fmt.Sprintf("%s its replica on broker %d is offline", []string{":", ","}[min(i, 1)], broker)
+	}
+	return fmt.Errorf("partition %d of topic %s %s. Try again when it has recovered", p.Partition, p.Topic, problem)
 }
 
 // IgnoreTimestamps leaves it to the brokers, and to their clocks, whether they accept a timestamp.

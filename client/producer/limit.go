@@ -24,6 +24,7 @@ type Limits struct {
 
 	batch, decompressed limit // in bytes
 	before, after       limit // the distance of a timestamp from the broker's clock, in milliseconds
+	minInSync           int64
 	needsKey            bool
 	compression         string // compression.type
 }
@@ -64,6 +65,7 @@ func ReadLimits(ctx context.Context, c kmsg.Requestor, topic string) Limits {
 	l := Limits{IsKnown: len(configs) > 0,
 		batch:        lowest("max.message.bytes", "segment.bytes"),
 		decompressed: lowest("max.decompressed.message.bytes"),
+		minInSync:    lowest("min.insync.replicas").value,
 		needsKey:     strings.Contains(configs["cleanup.policy"], "compact"),
 		compression:  configs["compression.type"]}
 	if configs["message.timestamp.type"] == "LogAppendTime" {
