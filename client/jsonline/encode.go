@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"time"
@@ -13,6 +14,7 @@ import (
 	"weir/internal/text/doubt"
 	"weir/schema/recordjson"
 	"weir/schema/records"
+	"weir/schema/remote"
 )
 
 // Choice is how the user wants all keys or all values encoded.
@@ -63,13 +65,23 @@ func (p *Parser) encode(ctx context.Context, r *kgo.Record, part records.Part, d
 	}
 	ref, err := p.choose(ctx, r.Topic, part, d.Schema)
 	if isMissing := errors.Is(err, records.ErrNoSchema) || errors.Is(err, records.ErrNoRegistry); isMissing && !d.Encode {
-		// Values can be plain too if only keys have a schema file, or the line has only a decoded key.
-		if p.choice(part) == (Choice{}) && (part == records.Key || p.Codec.Registry == nil || form != "") {
+		// Values can be plain too if only keys have a schema file, or the line has only a decoded key. Beside a
+		// subject for keys, only text can: an object more likely lacks its subject.
+		if p.choice(part) == (Choice{}) && (part == records.Key || p.Codec.Registry == nil || form != "" ||
+			bytes.IndexAny(d.JSON, "{[") != 0 && p.hasKeySchema(ctx, r.Topic)) {
 			return nil
 		}
 	}
+	if remote.IsForbidden(err) && part == records.Key && !d.Encode && p.Key == (Choice{}) {
+		return fmt.Errorf(`it is unknown whether keys have a schema: %w. Ask for that permission, or write keys `+
+			`unencoded with "keyFormat": "json" in each JSON line`, err)
+	}
 	if err == nil {
 		err = p.write(ctx, r, part, ref, d.JSON, form)
+	}
+	// An export has plain JSON as a string. That cannot mean the string itself if the schema rejects it.
+	if _, ok := errors.AsType[*records.Mismatch](err); ok && !d.Encode && isObjectOrArray(d.Bytes) && d.JSON[0] == '"' {
+		err = p.write(ctx, r, part, ref, d.Bytes, form)
 	}
 	switch {
 	case err == nil:
@@ -81,6 +93,16 @@ func (p *Parser) encode(ctx context.Context, r *kgo.Record, part records.Part, d
 			r.Topic, part.Subject(r.Topic))
 	}
 	return fmt.Errorf("the %s cannot be encoded: %w", part, err)
+}
+
+func isObjectOrArray(text []byte) bool {
+	text = bytes.TrimSpace(text)
+	return len(text) > 0 && (text[0] == '{' || text[0] == '[') && json.Valid(text)
+}
+
+func (p *Parser) hasKeySchema(ctx context.Context, topic string) bool {
+	_, err := p.choose(ctx, topic, records.Key, recordjson.Schema{})
+	return err == nil
 }
 
 func (p *Parser) choice(part records.Part) Choice {
@@ -130,17 +152,17 @@ func (p *Parser) findLatest(ctx context.Context, part records.Part, subject stri
 }
 
 // write lets a line's form take precedence, so that no flag can change what a printed line means.
-func (p *Parser) write(ctx context.Context, r *kgo.Record, part records.Part, ref records.Ref, json []byte, form string) error {
-	if err := recordjson.CheckText(json); err != nil { // encoders substitute U+FFFD
+func (p *Parser) write(ctx context.Context, r *kgo.Record, part records.Part, ref records.Ref, text []byte, form string) error {
+	if err := recordjson.CheckText(text); err != nil { // encoders substitute U+FFFD
 		return err
 	}
 	if err := p.CheckSchema(ctx, r.Topic, part, ref); err != nil {
 		return err
 	}
 	if form == recordjson.Readable || form == "" && p.Readable {
-		return p.Codec.Write(ctx, r, part, ref, json)
+		return p.Codec.Write(ctx, r, part, ref, text)
 	}
-	conflict, err := p.Codec.WriteStandard(ctx, r, part, ref, json)
+	conflict, err := p.Codec.WriteStandard(ctx, r, part, ref, text)
 	if err != nil || conflict == "" || form == recordjson.Standard || p.Standard {
 		return err
 	}

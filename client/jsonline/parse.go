@@ -1,7 +1,9 @@
 package jsonline
 
 import (
+	"bytes"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"math"
@@ -34,6 +36,7 @@ type Parser struct {
 	Warn func(kind, text string)
 
 	lines     recordjson.Parser
+	isJSON    bool // a line has proved the format of the input
 	warned    []string
 	latest    [2]lookup            // by part
 	described map[records.Ref]bool // by CheckSchema
@@ -42,11 +45,14 @@ type Parser struct {
 // Intent is what the user has stated. Each field prevents a doubt.Error that names its flag.
 type Intent struct {
 	CurrentTime         bool // ignores the timestamps of lines
-	KeepTime            bool // keeps them, even if they are too old or look like seconds
+	KeepTime            bool // keeps them, even if they are too old, negative or look like seconds
 	Standard            bool // the form of lines that specify none, even if they look readable
 	IgnoreUnknownFields bool
 	IgnoreRules         bool // a schema's conditions and transformations
 }
+
+// ErrNotJSON is the error for input in another format, such as CSV or gzip.
+var ErrNotJSON = errors.New(`this is not JSON: the input must be uncompressed JSON lines, such as {"value": "tea"}`)
 
 // defaultRetention is Kafka's default of retention.ms.
 const defaultRetention = 7 * 24 * time.Hour
@@ -58,8 +64,14 @@ const maxTimestamp = math.MaxInt64 / int64(time.Millisecond)
 // After a success, r shares no memory with the text.
 func (p *Parser) ParseRecord(ctx context.Context, text []byte, r *kgo.Record) (partition *int32, err error) {
 	parsed, err := p.lines.Parse(text)
-	if err != nil {
+	if err != nil && !p.isJSON && !bytes.HasPrefix(text, []byte("{")) && !json.Valid(text) {
+		return nil, ErrNotJSON
+	} else if err != nil {
 		return nil, err
+	}
+	p.isJSON = true
+	if !p.lines.HasValueField() && p.isFirst("no value") {
+		p.Warn("no value", `a record without "value" is a tombstone, which deletes its key in a compacted topic`)
 	}
 	if err := p.convert(ctx, parsed, r); err != nil {
 		return nil, err
@@ -126,8 +138,10 @@ func (p *Parser) convert(ctx context.Context, parsed *recordjson.Record, r *kgo.
 func (p *Parser) CheckTime(t time.Time) error {
 	var problem string
 	switch ms := t.UnixMilli(); {
-	case p.KeepTime || ms < 0: // the broker dates a record without a timestamp by its segment
+	case p.KeepTime || t.IsZero() || ms == -1: // the broker dates a record without a timestamp by its segment
 		return nil
+	case ms < 0:
+		problem = fmt.Sprintf("timestamp %d is before 1970, which Kafka's Java clients reject", ms)
 	case ms >= 1e9 && ms < 1e10: // as seconds, the years 2001 to 2286
 		problem = fmt.Sprintf("timestamp %d is in January 1970: timestamps are milliseconds, not seconds", ms)
 	case p.Retention > 0 && time.Since(t) > p.Retention:

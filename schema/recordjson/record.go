@@ -81,6 +81,9 @@ func (p *Parser) Parse(text []byte) (*Record, error) {
 	return &p.record, p.convert()
 }
 
+// HasValueField reports whether the last record has a field for the value, even if it is null.
+func (p *Parser) HasValueField() bool { return p.in.line.hasValue() }
+
 // checkEncoding returns a textfile.InvalidError if a value is not text.
 func checkEncoding(text []byte) error {
 	_, err := textfile.Mark(nil).Decode(text, true)

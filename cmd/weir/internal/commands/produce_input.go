@@ -200,7 +200,7 @@ func (in *input) advise(err error) error {
 	switch {
 	case in.lines != nil && isInvalidText(err):
 		return fmt.Errorf("%w. For a binary value that begins like a byte-order mark, use --value-file", err)
-	case errors.Is(err, recordjson.ErrNotRecord), errors.Is(err, recordjson.ErrNoValue):
+	case errors.Is(err, recordjson.ErrNotRecord), errors.Is(err, recordjson.ErrNoValue), errors.Is(err, jsonline.ErrNotJSON):
 		return fmt.Errorf("%w. To produce each line as a value, omit --json: %s", err, in.commandLine("produce", in.what.Topic))
 	case errors.Is(err, records.ErrNoFile):
 		return fmt.Errorf("%w: add --schema-file, or --key-schema-file for keys", err)
