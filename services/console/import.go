@@ -39,8 +39,9 @@ const (
 // a part at a time, first to check all records, then to write them.
 type importPage struct {
 	topicFrame
-	Write   string // the command that writes a file
-	Schemas bool   // the topic may have a schema
+	Write    string // the command that writes a file
+	Schemas  bool   // the topic may have a schema
+	Internal string // the warning for an internal topic
 }
 
 func (s *Console) showImport(k *cluster, r *http.Request) (*page, error) {
@@ -49,19 +50,23 @@ func (s *Console) showImport(k *cluster, r *http.Request) (*page, error) {
 		return nil, err
 	}
 	return &page{Template: "import", Title: "Produce to " + t.Topic, Section: "topics",
-		Data: importPage{frame(t, "produce"), s.shell("produce --json " + t.Topic), k.knowsSchemas()}}, nil
+		Data: importPage{frame(t, "produce"), s.shell("produce --json " + t.Topic), k.knowsSchemas(),
+			k.internalWriteWarning(r.Context(), t.Topic)}}, nil
 }
 
 // importedLines is the response to a part of a file.
 type importedLines struct {
-	Records  int               // that were checked or written
-	Mistake  string            // why not all were, or ""
-	Report   []string          // after a failed write: what became of which lines
-	Warnings map[string]string // by kind
-	Rows     string            // of a table with the first records
+	Records    int               // that were checked or written
+	Tombstones int               // among the checked records
+	Mistake    string            // why not all were, or ""
+	IsTooLarge bool              // the request exceeds the memory limit
+	Report     []string          // after a failed write: what became of which lines
+	Warnings   map[string]string // by kind
+	Rows       string            // of a table with the first records
 	// The next request begins after Used bytes of this one, and has Resume in its query.
 	Used   int
 	Resume string
+	Line   int // that begins there
 }
 
 // importLines checks the records in a request, or writes them.
@@ -76,7 +81,10 @@ func (s *Console) importLines(w http.ResponseWriter, r *http.Request) {
 		defer release()
 		ctx, stop := s.watch(k, w, r, nil) // brokers authorize each write
 		defer stop()
-		if body, err := httpmemory.ReadBody(w, r, maxForm, importCost); err != nil {
+		if body, err := httpmemory.ReadBody(w, r, maxForm, importCost); errors.Is(err, httpmemory.ErrTooLarge) {
+			result.IsTooLarge = true
+			result.Mistake = "the record is too large for the console's memory limit. Raise that, or use weir produce --json"
+		} else if err != nil {
 			result.Mistake = "Cannot read the lines: " + err.Error() + "."
 		} else if err = k.importBody(r.WithContext(ctx), body, &result); err != nil {
 			result.Mistake = safeText(cmp.Or(revocation(ctx), cause(namePermission(r, err))).Error())
@@ -103,6 +111,7 @@ type importPart struct {
 	isReadable      bool // JSON that names no schema is encoded with the topic's
 	isVerbatim      bool // data without a schema is written although the topic has one
 	policy          client.TopicPolicy
+	rules           *writeRules
 	records         []*kgo.Record
 	numbers         []int // the line of each record, or its element in an array
 }
@@ -144,16 +153,20 @@ func (c *cluster) importBody(r *http.Request, body []byte, result *importedLines
 	if err != nil {
 		return err
 	}
+	if err := c.checkInternal(ctx, t.Topic, r.URL.Query().Get("internal")); err != nil {
+		return err
+	}
+	part.rules = c.readWriteRules(ctx, ctx, t)
 	wrong := c.parsePart(ctx, t.Topic, part, body, result)
 	if wrong == nil {
-		wrong = c.placePart(ctx, t, part, result)
+		wrong = cmp.Or(c.placePart(ctx, t, part, result), part.checkPartitions())
 	}
 	if wrong == nil {
 		state, err := json.Marshal(part.importState)
-		result.Resume, wrong = string(state), err
+		result.Resume, result.Line, wrong = string(state), part.Newlines+1, err
 	}
 	if r.URL.Query().Get("action") != "write" {
-		result.Records = len(part.records)
+		part.summarize(ctx, result)
 		if part.isFirst {
 			result.Rows, err = c.records.drawImported(ctx, part.records)
 		}
@@ -165,10 +178,39 @@ func (c *cluster) importBody(r *http.Request, body []byte, result *importedLines
 	return c.writePart(ctx, part, result)
 }
 
+func (p *importPart) checkPartitions() error {
+	for i, r := range p.records {
+		if err := p.rules.checkPartition(r); err != nil {
+			return fmt.Errorf("%s %d: %s", p.unit(), p.numbers[i], err.Error())
+		}
+	}
+	return nil
+}
+
+// summarize counts the checked records, and warns of the first schema id that may be another registry's.
+func (p *importPart) summarize(ctx context.Context, result *importedLines) {
+	const kind = "schema id"
+	result.Records = len(p.records)
+	for i, r := range p.records {
+		if r.Value == nil {
+			result.Tombstones++
+		}
+		for _, part := range keyAndValue {
+			if result.Warnings[kind] != "" {
+				break
+			}
+			if err := p.rules.guard.CheckForeignID(ctx, r, part); err != nil {
+				result.Warnings[kind] = sentence(fmt.Sprintf("%s %d: %v. Schema ids differ between registries: to copy records "+
+					"from another, use weir consume --json --decode and weir produce --json --subject", p.unit(), p.numbers[i], err))
+			}
+		}
+	}
+}
+
 // placePart sets the partitions of the records. It rejects tombstones and updates that may miss their keys.
 func (c *cluster) placePart(ctx context.Context, t kadm.TopicDetail, p *importPart, result *importedLines) error {
 	var sample *partitioner.Sample
-	p.Partitioner, sample = c.records.place(ctx, t, p.Partitioner, p.records...)
+	p.Partitioner, sample = c.records.place(ctx, p.rules, p.Partitioner, p.records...)
 	if text := describePartitioner(p.Partitioner); text != "" {
 		result.Warnings["partitioner"] = text
 	}
@@ -186,8 +228,7 @@ func (c *cluster) placePart(ctx context.Context, t kadm.TopicDetail, p *importPa
 // parsePart parses the complete records in body, up to the first mistake.
 func (c *cluster) parsePart(ctx context.Context, topic string, p *importPart, body []byte, result *importedLines) (err error) {
 	p.policy = c.PolicyOf(ctx, topic)
-	rules := c.readWriteRules(ctx, ctx, topic, p.isReadable || p.isVerbatim)
-	if !rules.limits.IsKnown {
+	if !p.rules.limits.IsKnown {
 		result.Warnings["limits"] = "The topic's configs cannot be read, so the sizes, timestamps and keys are not " +
 			"checked against them. The brokers may reject a record after others are written."
 	}
@@ -215,10 +256,13 @@ func (c *cluster) parsePart(ctx context.Context, topic string, p *importPart, bo
 			_, err = parser.ParseRecord(ctx, text, record)
 		}
 		if err == nil {
-			err = rules.check(ctx, record)
+			err = p.rules.checkLimits(record)
+		}
+		if err == nil && !p.isReadable && !p.isVerbatim {
+			err = p.rules.guard.Check(ctx, record)
 		}
 		switch err = adviseControls(err, importControls, "Correct the file, or use weir produce --json"); {
-		case errors.Is(err, recordjson.ErrNotRecord):
+		case errors.Is(err, recordjson.ErrNotRecord), errors.Is(err, jsonline.ErrNotJSON):
 			err = fmt.Errorf("%w. To produce each line as a value, use weir produce %s", err, topic)
 		case errors.Is(err, jsonline.ErrNoEncoder):
 			err = fmt.Errorf("%w, and this console has no schema registry configured", err)
@@ -264,7 +308,7 @@ func (c *cluster) writePart(ctx context.Context, p *importPart, result *imported
 			outcome.Blame(), importControls["--current-time"])
 	}
 	record := p.records[slices.Index(p.numbers, number)]
-	return fmt.Errorf("%s: %s", outcome.Blame(), cause(c.ProduceError(record, err)).Error())
+	return fmt.Errorf("%s: %s", outcome.Blame(), cause(c.explainWrite(record, err)).Error())
 }
 
 // drawImported returns the rows of a table with the first records.

@@ -9,9 +9,9 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"math/rand/v2"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 	"time"
 	"unicode/utf8"
@@ -36,6 +36,9 @@ type producePage struct {
 	Escaped  bool // see typedHeaders
 	Registry bool // a subject can be chosen
 	Schemas  bool // the topic may have a schema
+
+	Destination string
+	Internal    string // the warning for an internal destination
 }
 
 // Serializers returns the formats of Kafka's built-in serializers.
@@ -69,7 +72,8 @@ func (s *Console) newRecord(k *cluster, r *http.Request, f form) (*page, error) 
 		}
 	}
 	p := producePage{form: f, topicFrame: frame(t, "produce"), From: query.Get("from"), Registry: k.schemas != nil,
-		Schemas: k.knowsSchemas()}
+		Schemas: k.knowsSchemas(), Destination: destinationOf(f.Values, old)}
+	p.Internal = k.internalWriteWarning(r.Context(), p.Destination)
 	_, p.Escaped = typedHeaders(old.Headers)
 	ctx, cancel := context.WithTimeout(r.Context(), schemaWait)
 	defer cancel()
@@ -254,14 +258,17 @@ func (s *Console) produce(k *cluster, r *http.Request) (string, error) {
 	if err != nil {
 		return "", err
 	}
+	if err := k.checkInternal(r.Context(), t.Topic, r.PostFormValue("internal")); err != nil {
+		return "", err
+	}
 	registryCtx, cancel := context.WithTimeout(r.Context(), 2*schemaWait) // leaves time to show the form again
 	defer cancel()
 	record, err := k.readRecord(registryCtx, r.PostForm, old)
 	if err != nil {
 		return "", err
 	}
-	rules := k.readWriteRules(r.Context(), registryCtx, t.Topic, r.PostFormValue("verbatim") != "")
-	if err := rules.check(r.Context(), record); err != nil {
+	rules := k.readWriteRules(r.Context(), registryCtx, t)
+	if err := cmp.Or(rules.checkLimits(record), rules.checkTypedSchemas(registryCtx, r.PostForm, old, record)); err != nil {
 		return "", explainFormRule(err)
 	}
 	partition, err := whole(r, "partition", "The partition", -1)
@@ -274,7 +281,7 @@ func (s *Console) produce(k *cluster, r *http.Request) (string, error) {
 	record.Partition = int32(partition)
 	keyedBy, sample := partitioner.Java, partitioner.NewSample(0)
 	if partition < 0 {
-		keyedBy, sample = k.records.place(r.Context(), t, "", record)
+		keyedBy, sample = k.records.place(r.Context(), rules, "", record)
 	}
 	if misfit := sample.Doubt(keyedBy, t.Topic); misfit != nil && k.PolicyOf(r.Context(), t.Topic).MayReplace(record) {
 		return "", invalid("%s Enter the key's partition, or use weir produce %s.", sentence(misfit.Problem), misfit.Choices[0].Flag)
@@ -282,11 +289,14 @@ func (s *Console) produce(k *cluster, r *http.Request) (string, error) {
 	if int(partition) >= len(t.Partitions) {
 		return "", invalid("Topic %s has no partition %d.", t.Topic, partition)
 	}
+	if err := rules.checkPartition(record); err != nil {
+		return "", explainFormRule(err)
+	}
 	ctx, cancel := context.WithTimeout(r.Context(), 10*time.Second)
 	defer cancel()
 	results, err := k.records.write(ctx, record)
 	if err = cmp.Or(err, results.FirstErr()); err != nil {
-		return "", k.ProduceError(record, err)
+		return "", k.explainWrite(record, err)
 	}
 	done := "produced"
 	if describePartitioner(keyedBy) != "" {
@@ -302,6 +312,35 @@ func (s *Console) produce(k *cluster, r *http.Request) (string, error) {
 		done += "&done=rules"
 	}
 	return fmt.Sprintf("/topics/%s/%d/%d?done=%s", t.Topic, record.Partition, record.Offset, done), nil
+}
+
+// checkTypedSchemas requires the box “Write without a schema” for a record that may not fit its topic's schemas.
+// It rejects the box if a format overrides it.
+func (w *writeRules) checkTypedSchemas(ctx context.Context, typed url.Values, old, record *kgo.Record) error {
+	isEncoded := func(p records.Part) bool { return typed.Get(p.String()+"-is") == typedAsJSON && p.Of(record) != nil }
+	isChosen, encoded := typed.Get("verbatim") != "", slices.IndexFunc(keyAndValue, isEncoded)
+	if isChosen && encoded < 0 {
+		return nil
+	}
+	misfit := w.guard.Check(ctx, record)
+	for _, p := range keyAndValue {
+		hasChosenSubject := isEncoded(p) && strings.TrimSpace(typed.Get(p.String()+"-subject")) != ""
+		if _, hadID := records.Find(old, p); misfit != nil || !hadID || record.Topic == old.Topic || hasChosenSubject {
+			continue
+		}
+		if err := w.guard.CheckID(ctx, record, p); err != nil {
+			misfit = fmt.Errorf("%w. Enter the subject %s to encode it anew, or choose %s to keep its schema id",
+				err, p.Subject(record.Topic), formControls["--verbatim"])
+		}
+	}
+	switch {
+	case !isChosen:
+		return misfit
+	case misfit == nil:
+		return fmt.Errorf("the form has both %s and a %s format that encodes with one. Choose the format JSON or text, "+
+			"or untick the box", formControls["--verbatim"], keyAndValue[encoded])
+	}
+	return nil
 }
 
 // explainFormRule returns the error of a form whose record breaks a rule of weir produce.
@@ -320,17 +359,17 @@ func describePartitioner(k partitioner.Kind) string {
 // place sets the partitions of records, and returns their partitioner. If that is "", the first key
 // makes it sample the topic. Otherwise the sample is empty.
 func (c *recordReader) place(
-	ctx context.Context, t kadm.TopicDetail, k partitioner.Kind, all ...*kgo.Record,
+	ctx context.Context, rules *writeRules, k partitioner.Kind, all ...*kgo.Record,
 ) (partitioner.Kind, *partitioner.Sample) {
-	partitions := int32(len(t.Partitions))
+	partitions := int32(len(rules.topic.Partitions))
 	sample := partitioner.NewSample(partitions)
-	keyless := rand.Int32N(partitions)
+	keyless := rules.anyPartition()
 	for _, r := range all {
 		if r.Partition = keyless; r.Key == nil {
 			continue
 		}
 		if k == "" {
-			sample = c.sampleKeys(ctx, t)
+			sample = c.sampleKeys(ctx, rules.topic)
 			k = sample.Kind()
 		}
 		r.Partition = k.Partition(r.Key, partitions)

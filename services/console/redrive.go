@@ -86,7 +86,13 @@ func (c *cluster) redriveOptions(ctx context.Context, r *http.Request) (o redriv
 		return o, invalid("%s", sentence(err.Error()))
 	}
 	setZone(filter, typed.Get("zone"))
-	return redrive.Options{Source: t.Topic, To: strings.TrimSpace(typed.Get("to")), Where: filter,
+	to := strings.TrimSpace(typed.Get("to"))
+	if to != "" {
+		if warning := c.internalWriteWarning(ctx, to); warning != "" {
+			return o, invalid("%s Choose another destination, or use weir topics redrive.", warning)
+		}
+	}
+	return redrive.Options{Source: t.Topic, To: to, Where: filter,
 		DryRun: typed.Get("action") != "return",
 		Again:  typed.Get("again") != "", AllowMissingPaths: typed.Get("allow-missing-paths") != "",
 		Decompressor: func() func(record.Batch) ([]byte, error) { return newUnpacker(ctx, maxUnpacked).decompress },

@@ -10,6 +10,8 @@ import (
 
 	"weir/internal/report/audit"
 	"weir/schema/records"
+	"weir/schema/state"
+	"weir/security/acl"
 	"weir/security/web"
 )
 
@@ -22,7 +24,14 @@ func (c Config) registryFor(p *web.Place) *records.Registry {
 	if c.schemas == nil || !c.registryKnowsUsers() {
 		return c.schemas
 	}
-	return c.schemas.ForUser(&callerTransport{p, c.Registry, cmp.Or(c.schemasTransport, http.DefaultTransport)})
+	registry := c.schemas.ForUser(&callerTransport{p, c.Registry, cmp.Or(c.schemasTransport, http.DefaultTransport)})
+	if c.Registry != nil { // the broker's own treats a subject as a topic
+		may := func(op acl.Operation) func(string) bool {
+			return func(subject string) bool { return p.Caller().May(op, acl.Topic, state.NameInContext(subject)) }
+		}
+		registry.MayDescribe, registry.MayRead = may(acl.Describe), may(acl.Read)
+	}
+	return registry
 }
 
 // callerTransport sends requests as the latest caller of a place.

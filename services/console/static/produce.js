@@ -7,7 +7,7 @@ const isRepeatedClick = e => e.detail > 1;
 // sendLines lets the server check the records of a file, or write them. It sends at most a few megabytes
 // at a time, so that the file can have any size. The server says where the last whole record ends.
 async function sendLines(file, options, show) {
-  let records = 0, resume = "";
+  let records = 0, tombstones = 0, resume = "", longLine = 0;
   for (let at = 0, size = 1 << 20; ;) {
     const last = at + size >= file.size;
     const query = new URLSearchParams({...options, line: 1, resume, ...(last ? {} : {more: 1})});
@@ -16,17 +16,21 @@ async function sendLines(file, options, show) {
     const answer = await fetch("?" + query, {method: "POST", headers: {"Content-Type": "application/x-ndjson"}, body});
     const result = await answer.json();
     records += result.Records;
+    tombstones += result.Tombstones;
+    if (result.IsTooLarge && longLine) return {records, mistake: "line " + longLine + ": " + result.Mistake};
     if (result.Mistake) return {records, mistake: result.Mistake, report: result.Report};
     if (!result.Records && !last && result.Used < size / 2) { // a long record
-      if (size >= 32e6) return {records, mistake: "record " + (records + 1) + " exceeds 32 MB"};
+      longLine = result.Line;
+      if (size >= 32e6) return {records, mistake: "line " + longLine + ": the record exceeds 32 MB"};
       size = Math.min(2 * size, 32e6);
       continue;
     }
     at += result.Used;
     size = 1 << 20;
+    longLine = 0;
     resume = result.Resume;
     if (!show(at, records, result.Rows, result.Warnings) && !last) return {records, stopped: true};
-    if (last) return {records};
+    if (last) return {records, tombstones};
   }
 }
 
@@ -34,7 +38,9 @@ async function sendLines(file, options, show) {
 function importFile(form) {
   const [write, stop] = form.querySelectorAll("button"), status = document.getElementById("importing"), shown = document.getElementById("imported");
   const bar = shown.querySelector("progress"), rows = shown.querySelector("tbody"), notes = document.getElementById("import-notes");
-  const plural = n => String(n).replace(/\B(?=(\d{3})+$)/g, "\u202f") + (n === 1 ? " record" : " records");
+  const plural = (n, noun = "record") => String(n).replace(/\B(?=(\d{3})+$)/g, "\u202f") + " " + noun + (n === 1 ? "" : "s");
+  const summary = ({records, tombstones}) => !records ? "The file has no records." : "The file has " + plural(records) + ". " +
+    (tombstones ? "That includes " + plural(tombstones, "tombstone") + ": in a compacted topic, a null value deletes its key. " : "") + "These are the first:";
   const fields = form.querySelectorAll("input"), choices = [...form.querySelectorAll("[data-choice]")];
   let run = 0, halted = false; // run is the number of the latest run; the others stop
   const begin = async action => {
@@ -51,7 +57,7 @@ function importFile(form) {
     const warned = {}, list = lines => notes.replaceChildren(...lines.map(textContent => Object.assign(document.createElement("li"), {textContent})));
     list([]);
     try {
-      end = await sendLines(file, {action, ...Object.fromEntries(choices.filter(c => c.checked).map(c => [c.value, 1]))}, (at, records, first, warnings) => {
+      end = await sendLines(file, {action, ...Object.fromEntries(choices.filter(c => c.checked).map(c => c.name === "internal" ? [c.name, c.value] : [c.value, 1]))}, (at, records, first, warnings) => {
         if (mine !== run || halted) return false;
         for (const kind in warnings) if (!writes || kind === "partitioner") warned[kind] ??= warnings[kind];
         list(Object.values(warned));
@@ -77,7 +83,9 @@ function importFile(form) {
     if (end.report) list(end.report.map(line => line[0].toUpperCase() + line.slice(1)));
     const mistake = end.mistake ? end.mistake[0].toUpperCase() + end.mistake.slice(1).replace(/\.?$/, ". ") : end.stopped ? "Stopped. " : "";
     if (writes) status.textContent = mistake + plural(end.records) + (end.records === 1 ? " was written." : " were written.");
-    else status.textContent = mistake + (end.mistake || end.stopped ? "Nothing was written." : "The file has " + plural(end.records) + ". These are the first:");
+    else status.textContent = mistake + (end.mistake || end.stopped ? "Nothing was written." : summary(end));
+    if (!end.records) shown.hidden = true;
+    status.scrollIntoView({block: "nearest"});
   };
   form.addEventListener("change", e => {
     for (const other of choices) if (other !== e.target && other.dataset.choice === e.target.dataset.choice) other.checked = false;
