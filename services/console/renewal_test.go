@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"net/url"
+	"regexp"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -70,10 +71,11 @@ func startTokenSite(t *testing.T) *tokenSite {
 func TestRenewalKeepsPagesWorking(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := startTokenSite(t)
+		closed := regexp.MustCompile(`\bEOF\b|closed`) // a form's random token can contain those letters
 		for i := range 3 * tokenLifetime / (10 * time.Second) {
 			s.post("/topics/a/produce", fmt.Sprintf("value=v%d", i))
 			for _, path := range []string{"/", "/brokers", "/groups", "/findings", "/topics/a/usage", "/topics/a"} {
-				if page := string(must(io.ReadAll(s.open(path, 200)))); strings.Contains(page, "EOF") || strings.Contains(page, "closed") {
+				if page := string(must(io.ReadAll(s.open(path, 200)))); closed.MatchString(page) {
 					t.Fatalf("%s shows a closed connection: %s", path, page)
 				}
 			}
