@@ -16,7 +16,7 @@
 // A column in the list of topics needs a field of topicRow in overview.go, an entry of topicColumns
 // in topics.go, and a cell at the same position in pages/topics.html.
 //
-// confirm.go has the invariants of confirmations, and retention.go plans configs that delete records.
+// confirm.go has the invariants of confirmations, and retention.go plans configs that can lose records.
 // send_once.go carries out a form only once, outcome.go words its errors, and offers.go hides what the user may
 // not change. A confirmation carries out the plan that its page shows. So records that arrive in the
 // meantime are neither deleted nor skipped, unless the whole topic is deleted.
