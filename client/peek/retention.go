@@ -18,10 +18,13 @@ import (
 	"weir/internal/report/permits"
 )
 
-// retentionConfigs are the configs of a topic that decide which records brokers may delete. Others, such as
-// segment.ms, only decide how soon they do it.
+// retentionConfigs are the configs of a topic that decide which records brokers may delete or truncate. Others, such
+// as segment.ms, only decide how soon they do it. A lower min.insync.replicas or a later flush affects only how
+// safely new records are stored.
 var retentionConfigs = []string{"cleanup.policy", "retention.ms", "retention.bytes", "delete.retention.ms",
-	"min.compaction.lag.ms", "remote.storage.enable"}
+	"min.compaction.lag.ms", "remote.storage.enable", uncleanElection}
+
+const uncleanElection = "unclean.leader.election.enable"
 
 // retentionConfigOf returns the topic config that a change sets or supplies the default of, or "" if it is none of
 // retentionConfigs.
@@ -111,9 +114,20 @@ func (l layers) has(policy string) bool {
 	return strings.Contains(value, policy)
 }
 
-func (l layers) isTiered() bool {
-	value, _ := l.value("remote.storage.enable")
-	return strings.EqualFold(value, "true")
+func (l layers) enables(name string) bool {
+	value, _ := l.value(name)
+	return strings.EqualFold(strings.TrimSpace(value), "true")
+}
+
+func (l layers) isTiered() bool { return l.enables("remote.storage.enable") }
+
+// ofController returns the layers of a broker that a dedicated controller shares. Its own cannot be read.
+func (l layers) ofController() layers {
+	shared := maps.Clone(l)
+	maps.DeleteFunc(shared, func(k layerKey, _ string) bool {
+		return k.Source == kmsg.ConfigSourceDynamicBrokerConfig || k.Source == kmsg.ConfigSourceStaticBrokerConfig
+	})
+	return shared
 }
 
 // Loss says which records become deletable.
@@ -122,11 +136,16 @@ type Loss struct {
 	Ms, Bytes     int64 // the new limits, if they are shorter
 	ByCompaction  bool  // it begins, or removes records or tombstones earlier
 	Remote        bool  // those in tiered storage
+	ByElection    bool  // those that a replica lacks which is not in sync, and may now become the leader
 	IsUnknown     bool  // the new value is a default that the user may not read
 }
 
 // add adds what is deletable after a change of the topic config name, and was not before.
 func (l *Loss) add(name string, before, after layers) {
+	if name == uncleanElection {
+		l.ByElection = l.ByElection || after.enables(name) && !before.enables(name)
+		return
+	}
 	if _, isKnown := after.value(name); !isKnown {
 		l.IsUnknown = l.IsUnknown || before.has("delete") || name != "retention.ms"
 		return
@@ -160,6 +179,9 @@ type RetentionPlan struct {
 	Default Loss        // for a change of brokers: in topics that override nothing, also in future ones
 	Topics  []TopicLoss // sorted, and only those with a loss
 	Unread  int         // topics whose configs cannot be read
+	// IsElection means that the change is of unclean elections. It puts the partitions in Offline at risk now.
+	IsElection bool
+	Offline    []client.TopicPartition // sorted
 	// Basis differs if any config or topic that the plan relies on differs.
 	Basis []string
 }
@@ -177,9 +199,16 @@ func PlanRetention(
 		return nil, err
 	}
 	name, plan := retentionConfigOf(change), &RetentionPlan{Basis: []string{fmt.Sprint(brokers)}}
+	plan.IsElection = name == uncleanElection
+	if plan.IsElection && len(brokers) > 0 && change.Source() != kmsg.ConfigSourceDynamicBrokerConfig {
+		brokers = append(brokers, brokers[0].ofController())
+	}
 	if change.Kind == client.BrokerResource {
 		for _, defaults := range brokers {
 			plan.Default.add(name, defaults, defaults.with(change))
+		}
+		if plan.IsElection && !plan.Default.ByElection { // then no topic is affected, not even an unread one
+			return plan, nil
 		}
 	}
 	names := slices.DeleteFunc(topics.Names(), func(topic string) bool {
@@ -191,7 +220,10 @@ func PlanRetention(
 			continue
 		}
 		plan.Unread--
-		t := TopicLoss{Topic: d.Name, detail: storedOn(topics[d.Name], change)}
+		t := TopicLoss{Topic: d.Name, detail: topics[d.Name]}
+		if !plan.IsElection { // the active controller applies its own default to all partitions
+			t.detail = storedOn(t.detail, change)
+		}
 		all := layersOf(d, brokers)
 		for _, before := range all {
 			t.add(name, before, before.with(change))
@@ -200,6 +232,11 @@ func PlanRetention(
 		if t.Loss != (Loss{}) && len(t.detail.Partitions) > 0 {
 			plan.Topics = append(plan.Topics, t)
 			plan.Basis = append(plan.Basis, fmt.Sprint(t.Topic, t.detail.ID, all[0], t.Loss))
+			for _, p := range t.detail.Partitions.Sorted() {
+				if t.ByElection && p.Leader < 0 {
+					plan.Offline = append(plan.Offline, client.TopicPartition{Topic: t.Topic, Partition: p.Partition})
+				}
+			}
 		}
 	}
 	return plan, ctx.Err()

@@ -14,8 +14,8 @@ import (
 	"weir/internal/report/permits"
 )
 
-// retentionPage asks before a change of a config that makes records deletable. It is the response to the config's
-// form, which sends an empty shownField.
+// retentionPage asks before a change of a config that makes records deletable, or allows unclean elections. It is
+// the response to the config's form, which sends an empty shownField.
 type retentionPage struct {
 	form
 	Change   string // in words
@@ -26,8 +26,11 @@ type retentionPage struct {
 	Partial  bool // the user may not see all topics
 	IsShared bool // the change is of a default
 	Rows     []peek.TopicLoss
-	Hidden   int // further rows
+	Hidden   int // further rows, or offline partitions
 	Confirm  confirmation
+
+	IsElection bool // the page has Offline instead of Records and Rows
+	Offline    []client.TopicPartition
 }
 
 // planRetention validates a change, and plans it. Its optional requests leave no denials in the audit log.
@@ -52,7 +55,9 @@ func (c *cluster) planRetention(ctx context.Context, change client.ConfigChange)
 	return peek.PlanRetention(permits.With(ctx, c.lacks), c.Client, change, topics)
 }
 
-func retentionState(plan *peek.RetentionPlan) string { return stateOf(plan.Basis, plan.Unread) }
+func retentionState(plan *peek.RetentionPlan) string {
+	return stateOf(plan.Basis, plan.Unread, plan.Offline)
+}
 
 // internalWarning returns the warning for losing records of the topic that a change is for, or "".
 func (c *cluster) internalWarning(ctx context.Context, change client.ConfigChange) string {
@@ -74,7 +79,7 @@ func (c *cluster) checkRetention(r *http.Request, change client.ConfigChange) (i
 	case err != nil:
 		return false, err
 	case r.PostFormValue(shownField) != "":
-		err := checkUnchanged(r, retentionState(plan), "The topics or their configs changed")
+		err := checkUnchanged(r, retentionState(plan), "The topics, their configs or their offline partitions changed")
 		return err == nil, err
 	case plan.Loses() && isScript:
 		return false, invalid("Nothing was changed without a confirmation.")
@@ -93,11 +98,28 @@ func (c *cluster) showRetention(r *http.Request, f form, change client.ConfigCha
 		return nil
 	}
 	p := &retentionPage{form: f, Change: describeChange(change), Unread: plan.Unread,
-		IsShared: change.Kind == client.BrokerResource}
+		IsShared: change.Kind == client.BrokerResource, IsElection: plan.IsElection}
 	shown := &page{Template: "retention", Title: "Change " + change.Name, Section: "topics", Data: p}
 	if p.IsShared {
 		shown.Section, p.Partial = "brokers", !c.SeesAllTopics(ctx)
 	}
+	p.Confirm = confirmation{Fields: url.Values{shownField: {retentionState(plan)}}, Button: "Change the config",
+		Danger: true, Warning: c.internalWarning(ctx, change),
+		// This page has the same address, so a link with a fragment would not load it.
+		Cancel: r.URL.EscapedPath() + "?" + url.Values{editField: {change.Name}}.Encode()}
+	for _, field := range []string{"name", "value", "default", "broker"} {
+		p.Confirm.Fields.Set(field, f.Value(field))
+	}
+	if plan.IsElection {
+		p.Offline, p.Hidden = firstRows(plan.Offline)
+	} else {
+		c.countLosses(ctx, plan, p)
+	}
+	return shown
+}
+
+// countLosses adds to a page why and how many records become deletable.
+func (c *cluster) countLosses(ctx context.Context, plan *peek.RetentionPlan, p *retentionPage) {
 	var sizes map[client.Replica]int64
 	if slices.ContainsFunc(plan.Topics, func(t peek.TopicLoss) bool { return t.BySize }) {
 		quiet := permits.With(ctx, c.lacks)
@@ -114,14 +136,6 @@ func (c *cluster) showRetention(r *http.Request, f form, change client.ConfigCha
 	p.Effects, _ = firstRows(slices.Compact(p.Effects))
 	slices.SortStableFunc(plan.Topics, func(a, b peek.TopicLoss) int { return cmp.Compare(b.Records, a.Records) })
 	p.Rows, p.Hidden = firstRows(plan.Topics)
-	p.Confirm = confirmation{Fields: url.Values{shownField: {retentionState(plan)}}, Button: "Change the config",
-		Danger: true, Warning: c.internalWarning(ctx, change),
-		// This page has the same address, so a link with a fragment would not load it.
-		Cancel: r.URL.EscapedPath() + "?" + url.Values{editField: {change.Name}}.Encode()}
-	for _, field := range []string{"name", "value", "default", "broker"} {
-		p.Confirm.Fields.Set(field, f.Value(field))
-	}
-	return shown
 }
 
 func describeChange(change client.ConfigChange) string {

@@ -151,3 +151,29 @@ func TestRetentionOfInternalTopic(t *testing.T) {
 	s.contains(s.post("/topics/_schemas/settings", 422, "name", "cleanup.policy", "value", "delete"),
 		"Nothing was changed without a confirmation.", "can no longer be decoded")
 }
+
+func TestUncleanElectionsNeedAPlan(t *testing.T) {
+	const name, plan = "unclean.leader.election.enable", "even if they were acknowledged"
+	s := start(t)
+	s.post("/create", 200, "name", "a", "settings", name+"=false")
+	for _, c := range []struct {
+		path, want string
+		fields     []string
+	}{
+		{"/topics/a/settings", plan, []string{"value", "TRUE"}},
+		{"/topics/a/settings", noPlan, []string{"value", "false"}},
+		{"/brokers/1", noPlan, []string{"value", "false", "broker", "1"}},
+		{"/brokers/1", plan, []string{"value", "true"}}, // a dedicated controller ignores the broker's own value
+		{"/brokers/1", plan, []string{"default", "1", "broker", "1"}},
+		{"/topics/a/settings", plan, []string{"default", "1"}},
+		{"/brokers/1", noPlan, []string{"default", "1"}},
+	} {
+		text, confirm := s.editConfig(c.path, append(c.fields, "name", name)...)
+		if !strings.Contains(text, c.want) {
+			t.Fatalf("%+v: %s", c, text)
+		}
+		if c.want == plan {
+			s.contains(confirm(200), noPlan)
+		}
+	}
+}
