@@ -20,7 +20,11 @@ import (
 )
 
 // offsetChange is a partition in which a group will go on at another offset.
-type offsetChange peek.OffsetChange
+type offsetChange struct {
+	peek.OffsetChange
+	// Completed is up to how many records after Before a share group has completed. Every reset forgets which.
+	Completed int64
+}
 
 // Field is what the form to set the offset sends: topic/partition/offset.
 func (c offsetChange) Field() string { return fmt.Sprintf("%s/%d/%d", c.Topic, c.Partition, c.After) }
@@ -30,7 +34,9 @@ func (c offsetChange) Field() string { return fmt.Sprintf("%s/%d/%d", c.Topic, c
 func (c offsetChange) position() int64 { return min(max(c.Before, c.Start), c.End) }
 
 // Again returns the number of offsets that the group will read again.
-func (c offsetChange) Again() int64 { return max(0, c.position()-c.After) }
+func (c offsetChange) Again() int64 {
+	return max(0, c.position()-c.After) + min(c.Completed, c.End-max(c.position(), c.After))
+}
 
 // Skipped returns the number of offsets that the group will not read.
 func (c offsetChange) Skipped() int64 { return max(0, c.After-c.position()) }
@@ -38,6 +44,8 @@ func (c offsetChange) Skipped() int64 { return max(0, c.After-c.position()) }
 // offsetsPage shows what a change of a group's offsets will do.
 type offsetsPage struct {
 	Name    string
+	IsShare bool
+	Since   time.Time // zero unless the offsets were selected by time
 	Rows    []offsetChange
 	Again   int64
 	Skipped int64
@@ -48,6 +56,10 @@ type offsetsPage struct {
 type committedGroup struct {
 	client.Group
 	offsets map[client.TopicPartition]int64
+	shares  map[client.TopicPartition]*client.ShareOffset // nil unless it is a share group
+	// epoch is that of a share group. Its members can complete records without moving an offset, but they
+	// change the epoch when they join or leave.
+	epoch int32
 }
 
 // findCommitted fails for a group that does not exist, because a commit would create it.
@@ -59,8 +71,36 @@ func (c *cluster) findCommitted(ctx context.Context, name string) (*committedGro
 	if !ok {
 		return nil, notFound("Group %s does not exist.", safe(name))
 	}
-	offsets, err := c.OffsetsOf(ctx, group)
-	return &committedGroup{group, offsets}, err
+	g := &committedGroup{Group: group}
+	if group.IsShare() {
+		described, err := c.DescribeShareGroup(ctx, name)
+		if err != nil {
+			return nil, err
+		}
+		g.epoch = described.GroupEpoch
+		if g.shares, err = c.ShareOffsets(ctx, name); err != nil {
+			return nil, err
+		}
+	}
+	g.offsets, err = c.OffsetsOf(ctx, group)
+	return g, err
+}
+
+// completed returns offsetChange.Completed. The end was read after the lag, so new records only raise the bound.
+// Without a lag, all records may be completed.
+func (g *committedGroup) completed(c peek.OffsetChange) int64 {
+	if share := g.shares[c.TopicPartition]; share != nil && share.Start >= 0 {
+		return max(0, c.End-share.Start-max(0, share.Lag))
+	}
+	return 0
+}
+
+// resetConfig returns the config that decides where a group starts without a valid offset.
+func resetConfig(g client.Group) string {
+	if g.IsShare() {
+		return "share.auto.offset.reset"
+	}
+	return "auto.offset.reset"
 }
 
 // offsetsOf returns the offsets for a topic, or all for "".
@@ -76,7 +116,7 @@ const commitsChanged = "The group's committed offsets changed"
 func (c *cluster) resetState(
 	ctx context.Context, g *committedGroup, offsets map[client.TopicPartition]int64,
 ) (string, error) {
-	state := []any{g.offsets}
+	state := []any{g.offsets, g.epoch}
 	for name := range client.ByTopic(client.SortedPartitions(offsets)) {
 		t, err := c.topic(ctx, name)
 		if err != nil {
@@ -104,7 +144,7 @@ func (s *Console) offsets(k *cluster, r *http.Request) (*page, error) {
 	if err != nil {
 		return nil, err
 	}
-	changes, err := k.planOffsets(r.Context(), group, typed)
+	changes, since, err := k.planOffsets(r.Context(), group, typed)
 	if err != nil {
 		p, broken := s.group(k, r, form{typed, problemOf(err)})
 		if broken != nil {
@@ -118,8 +158,9 @@ func (s *Console) offsets(k *cluster, r *http.Request) (*page, error) {
 		return nil, err
 	}
 	back := "/group?id=" + url.QueryEscape(name)
-	p := &offsetsPage{Name: name, Rows: changes, Confirm: confirmation{Action: back,
-		Fields: url.Values{"offset": joinFields(changes), shownField: {state}}, Button: "Reset offsets", Cancel: back}}
+	p := &offsetsPage{Name: name, IsShare: group.IsShare(), Since: since, Rows: changes}
+	p.Confirm = confirmation{Action: back, Fields: url.Values{"offset": joinFields(changes), shownField: {state}},
+		Button: "Reset offsets", Cancel: back}
 	for _, field := range []string{"to", "at", "topic", "partition"} { // only to fill the form after a rejection
 		p.Confirm.Fields.Set(field, typed.Get(field))
 	}
@@ -141,7 +182,7 @@ func confirmGroupDeletion(k *cluster, r *http.Request) (*page, error) {
 	back, lost := "/group?id="+url.QueryEscape(name), group.offsetsOf(topic)
 	q := &question{Text: "Delete group " + safe(name) + " with its offsets for all topics?",
 		Details: []string{"This deletes " + plural(len(lost), "committed offset") + ", and cannot be undone. If the group " +
-			"reads again, it starts where auto.offset.reset says."},
+			"reads again, it starts where " + resetConfig(group.Group) + " says."},
 		Confirm: confirmation{Action: back, Fields: url.Values{"action": {"delete"}, shownField: {stateOf(lost)}},
 			Button: "Delete the group", Danger: true, Cancel: back}}
 	if query.Has("offsets-of") {
@@ -203,7 +244,7 @@ func (c *cluster) resetGroup(r *http.Request, group *committedGroup) (string, er
 		return "", err
 	}
 	if len(offsets) == 0 { // the form was sent without the page that shows the changes
-		changes, err := c.planOffsets(ctx, group, r.PostForm)
+		changes, _, err := c.planOffsets(ctx, group, r.PostForm)
 		if err != nil {
 			return "", err
 		}
@@ -218,7 +259,11 @@ func (c *cluster) resetGroup(r *http.Request, group *committedGroup) (string, er
 	if err != nil {
 		return "", err
 	}
-	if err := checkUnchanged(r, state, commitsChanged+", or a topic was recreated,"); err != nil {
+	changed := commitsChanged
+	if group.IsShare() {
+		changed = "The group's offsets or members changed"
+	}
+	if err := checkUnchanged(r, state, changed+", or a topic was recreated,"); err != nil {
 		return "", err
 	}
 	needed := countDifferent(offsets, group.offsets)
@@ -231,7 +276,8 @@ func (c *cluster) resetGroup(r *http.Request, group *committedGroup) (string, er
 			err = failedPartly(r, max(0, needed-countDifferent(offsets, now)), needed, "offsets were reset", err)
 		}
 	}
-	return "/group?done=" + doneUnless(needed == 0, "reset") + "&id=" + url.QueryEscape(group.ID), err
+	isSame := needed == 0 && !group.IsShare()
+	return "/group?done=" + doneUnless(isSame, "reset") + "&id=" + url.QueryEscape(group.ID), err
 }
 
 // countDifferent returns the number of wanted offsets that are not committed.
@@ -282,12 +328,15 @@ func (c *connection) previewedOffsets(ctx context.Context, fields []string) (map
 
 // planOffsets returns the changes that a form asks for: in one partition, or in all partitions of
 // one topic or of all that the group has read. In a partition without a committed offset, the next
-// consumer would begin at its own default, which can be the first record.
-func (c *cluster) planOffsets(ctx context.Context, group *committedGroup, typed url.Values) ([]offsetChange, error) {
+// consumer would begin at its own default, which can be the first record. since is the time that the form
+// specifies, if any.
+func (c *cluster) planOffsets(
+	ctx context.Context, group *committedGroup, typed url.Values,
+) (changes []offsetChange, since time.Time, err error) {
 	var topics []string
 	if name := strings.TrimSpace(typed.Get("topic")); name != "" {
 		if _, err := c.topic(ctx, name); err != nil {
-			return nil, err
+			return nil, since, err
 		}
 		topics = []string{name}
 	} else {
@@ -297,24 +346,23 @@ func (c *cluster) planOffsets(ctx context.Context, group *committedGroup, typed 
 	}
 	partitions, err := c.partitionsOf(ctx, topics)
 	if err != nil {
-		return nil, err
+		return nil, since, err
 	}
 	if len(partitions) == 0 {
-		return nil, invalid("The group has no committed offsets. Enter the topic that it consumes.")
+		return nil, since, invalid("The group has no committed offsets. Enter the topic that it consumes.")
 	}
 	if partitions, err = selectPartition(partitions, typed.Get("partition")); err != nil {
-		return nil, err
+		return nil, since, err
 	}
 	to, err := parseTarget(typed, "To skip all unread records, choose “latest”.")
 	if err != nil {
-		return nil, err
+		return nil, since, err
 	}
 	plan, err := peek.PlanReset(ctx, c.Client, partitions, group.offsets, to, 0)
-	changes := make([]offsetChange, len(plan))
-	for i := range plan {
-		changes[i] = offsetChange(plan[i])
+	for _, change := range plan {
+		changes = append(changes, offsetChange{change, group.completed(change)})
 	}
-	return changes, err
+	return changes, to.Since, err
 }
 
 // selectPartition returns the partition with a typed number, or all of them without one. They must be

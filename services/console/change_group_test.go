@@ -5,6 +5,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"weir/client"
+	"weir/client/peek"
 )
 
 func TestOffsetsOfOnePartitionOrTopic(t *testing.T) {
@@ -36,4 +39,17 @@ func TestOffsetsOfOnePartitionOrTopic(t *testing.T) {
 	s.contains(page, "offsets were deleted.", "orders 1 1 1")
 	s.lacks(page, "refunds")
 	s.contains(remove("orders", 200), "offsets were deleted.")
+}
+
+func TestShareResetRepeatsCompletedRecords(t *testing.T) {
+	for _, c := range []struct{ start, lag, after, again int64 }{
+		{10, 20, 11, 20}, {10, 20, 10, 20}, {10, 20, 5, 25}, {10, 20, 45, 5}, {10, 20, 50, 0},
+		{10, 40, 11, 0}, {10, -1, 11, 39}, {-1, -1, 0, 0},
+	} {
+		g := committedGroup{shares: map[client.TopicPartition]*client.ShareOffset{{}: {Start: c.start, Lag: c.lag}}}
+		planned := peek.OffsetChange{Before: c.start, After: c.after, End: 50}
+		if again := (offsetChange{planned, g.completed(planned)}).Again(); again != c.again {
+			t.Errorf("%+v: %d records are delivered again", c, again)
+		}
+	}
 }

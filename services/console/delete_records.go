@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"net/url"
 	"slices"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
@@ -36,8 +37,9 @@ type emptyPage struct {
 	Numbers   []int32 // of all partitions
 	Rows      []deletion
 	Records   int64
-	IsPlanned bool   // the query has a selection
-	Kept      string // why brokers delete no records of the topic, or ""
+	Since     time.Time // zero unless the records were selected by time
+	IsPlanned bool      // the query has a selection
+	Kept      string    // why brokers delete no records of the topic, or ""
 	Confirm   confirmation
 }
 
@@ -58,7 +60,7 @@ func showDeletions(k *cluster, r *http.Request, f form) (*page, error) {
 		return shown, nil
 	}
 	if err == nil && p.IsPlanned {
-		p.Rows, err = k.planDeletions(r.Context(), partitions, typed)
+		p.Rows, p.Since, err = k.planDeletions(r.Context(), partitions, typed)
 	}
 	if err != nil {
 		p.Problem = problemOf(err)
@@ -118,20 +120,19 @@ func choosePartition(topic string, numbers []int32, typed string) ([]client.Topi
 	return partitions, nil
 }
 
-// planDeletions returns the partitions that lose records.
+// planDeletions returns the partitions that lose records, and the time that the form specifies, if any.
 func (c *cluster) planDeletions(
 	ctx context.Context, partitions []client.TopicPartition, typed url.Values,
-) ([]deletion, error) {
+) (all []deletion, since time.Time, err error) {
 	const explicit = "To delete everything, choose “all records”."
 	to, err := parseTarget(typed, explicit)
 	if err != nil {
-		return nil, err
+		return nil, since, err
 	}
 	plan, err := peek.PlanReset(ctx, c.Client, partitions, nil, to, 0)
 	if err != nil {
-		return nil, err
+		return nil, since, err
 	}
-	var all []deletion
 	var highestEnd int64
 	for _, p := range plan {
 		if highestEnd = max(highestEnd, p.End); p.After > p.Start {
@@ -139,9 +140,9 @@ func (c *cluster) planDeletions(
 		}
 	}
 	if err := client.CheckOffsetLimit(to.Offset, highestEnd); err != nil && typed.Get("to") == "offset" {
-		return nil, invalid("The %v. %s", err, explicit)
+		return nil, since, invalid("The %v. %s", err, explicit)
 	}
-	return all, nil
+	return all, to.Since, nil
 }
 
 // deleteRecords deletes the records that showDeletions has listed.

@@ -158,16 +158,18 @@ var memberColumns = []column[client.GroupMember]{
 type groupPage struct {
 	form
 	lagView
-	Topics     []string
-	Name       string
-	State      string
-	Assignor   string
-	Members    []client.GroupMember
-	Partitions []groupPartition
-	Active     bool // clients read in the group, so that brokers refuse to change it
-	Settings   bool // the group can have settings
-	OutOfRange bool // a committed offset is outside its log
-	OutOfOrder bool // the lag is smaller than the distance between the offsets
+	Topics      []string
+	Name        string
+	State       string
+	Assignor    string
+	Members     []client.GroupMember
+	Partitions  []groupPartition
+	Active      bool // clients read in the group, so that brokers refuse to change it
+	CanSkip     bool // a reset can skip one record and repeat none, unlike that of a share group
+	ResetConfig string
+	Settings    bool // the group can have settings
+	OutOfRange  bool // a committed offset is outside its log
+	OutOfOrder  bool // the lag is smaller than the distance between the offsets
 
 	OldestUnread      time.Time // zero if no unread record is known
 	AgeUnknown        string    // why not all unread records were examined, or ""
@@ -207,7 +209,8 @@ func (s *Console) group(k *cluster, r *http.Request, f form) (*page, error) {
 	p := &groupPage{form: f, Name: name, State: group.State, Topics: lag.Topics(), lagView: viewLag(lag)}
 	p.lacks = k.lacksOnGroup(r.Context(), group)
 	p.Settings = hasSettings(group.Type) && !p.lacks(kmsg.ACLOperationDescribeConfigs)
-	p.Active = isActive(group)
+	p.Active, p.ResetConfig = isActive(group), resetConfig(group)
+	p.CanSkip = !p.Active && !group.IsShare()
 	if p.OldestUnread, err = peek.FindOldestUnread(r.Context(), k.Client, lag); err != nil {
 		p.AgeUnknown = safeText(err.Error())
 	}
