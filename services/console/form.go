@@ -51,7 +51,8 @@ var notices = map[string]string{
 	"produced-librdkafka": "The record was produced. " + describePartitioner(partitioner.Librdkafka),
 	"produced-sarama":     "The record was produced. " + describePartitioner(partitioner.Sarama),
 
-	"twice":    "The form was sent twice, and carried out only once.",
+	sentTwice: "This form was sent twice, and carried out only once: nothing was done the second time. To repeat " +
+		"the change, reload the form first.",
 	"led":      "The new preferred leaders that are in sync were elected.",
 	"unled":    "Some partitions keep their leader for now. When the copies are complete, elect the preferred leaders.",
 	"too-late": "Other reassignments had already ended, and were not undone.",
@@ -75,8 +76,14 @@ var notices = map[string]string{
 	"level-same":      "Nothing was changed: the subject already had this compatibility level.",
 }
 
+// sentTwice is the last notice of a form that was not carried out again.
+const sentTwice = "twice"
+
 // noticeFor joins the notices of an action. The first is its result, and the others are remarks.
 func noticeFor(done []string) (text string) {
+	if last := len(done) - 1; last > 0 && done[last] == sentTwice { // the result may no longer be true
+		text, done = notices[sentTwice]+" The earlier result:", done[:last]
+	}
 	for _, name := range done {
 		text += " " + notices[name]
 	}

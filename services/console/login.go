@@ -92,6 +92,7 @@ type loginForm struct {
 	To, User, Problem string
 	Password, Token   bool
 	OIDC              bool
+	IsUnsent          bool // the page is the response to another form
 	Certificate       bool // an uploaded certificate is enough
 	WithCertificate   bool // one must be uploaded with the password or token
 }
@@ -107,6 +108,7 @@ func (s *Console) loginPage(r *http.Request, next string, why error) *page {
 	uploads := len(web.CredentialsOf(r).Certificates) == 0 || s.config.Gate == nil
 	f := loginForm{To: next, User: r.PostForm.Get("user"), Password: m.Password, Token: m.Token, OIDC: s.offersOIDC(),
 		Certificate: uploads && m.Certificate, WithCertificate: uploads && m.NeedsCertificate}
+	f.IsUnsent = r.Method == http.MethodPost && r.URL.Path != "/login"
 	if !errors.Is(why, errNoLogin) {
 		f.Problem = safeText(why.Error())
 	} else if !hasLogin(m) {

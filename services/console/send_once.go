@@ -31,10 +31,12 @@ func addOnceFields(page []byte) []byte {
 // sentForms keeps a double click or a reload from repeating a change, also without JavaScript.
 //
 //  1. Requests are the same if their caller, address and fields are, including onceField. So a form that was
-//     edited or loaded again is a new one, and so is each request of a script.
+//     edited or loaded again is a new one, and so is each request of a script. static/forms.js renews the field
+//     of a page that the browser restores. Without JavaScript, the remark says that nothing was done.
 //  2. Only the first of them is carried out. The others wait for it, and get its result with a remark.
 //  3. The first continues if its connection closes, which is what a browser does on the second click.
-//  4. The oldest results are forgotten when all need more than sentFormsBytes.
+//  4. The oldest results are forgotten when all need more than sentFormsBytes, and all with the process. A form
+//     is then carried out again, and reported as usual.
 type sentForms struct {
 	mu      sync.Mutex
 	results map[submission]*formResult
@@ -101,7 +103,7 @@ func (s *sentForms) once(caller string, r *http.Request, do func(*http.Request) 
 		return "", err
 	}
 	query := next.Query()
-	query.Add("done", "twice")
+	query.Add("done", sentTwice)
 	next.RawQuery = query.Encode()
 	return next.String(), nil
 }

@@ -72,3 +72,10 @@ func TestWhichFormsAreTheSame(t *testing.T) {
 		t.Errorf("%d results are kept, or not the newest", len(sent.results))
 	}
 }
+
+func TestRepeatedFormBeginsWithItsRemark(t *testing.T) {
+	got := noticeFor([]string{"set", "shadowed", sentTwice})
+	if want := notices[sentTwice] + " The earlier result: " + noticeFor([]string{"set", "shadowed"}); got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}

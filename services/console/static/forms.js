@@ -18,3 +18,7 @@ addEventListener("submit", e => {
   if (e.target.elements.zone) setZone(e.target);
   main.setAttribute("aria-busy", "true");
 });
+// A form on a page that Back has restored is a new one, even with the same input: see send_once.go.
+addEventListener("pageshow", () => {
+  for (const once of document.getElementsByName("once")) once.value = crypto.getRandomValues(new Uint32Array(4)).join("-");
+});
