@@ -162,7 +162,7 @@ func (p *planPage) plan(ctx context.Context, k *cluster, layout *rebalance.Layou
 	}
 	if replicas > 0 {
 		if err := layout.CheckReplicas(ctx, k.Client, goal); err != nil {
-			return nil, invalid("The replicas cannot change: %s.", safe(err.Error()))
+			return nil, invalid("The replicas cannot change: %s.", safeText(err.Error()))
 		}
 	}
 	plan := layout.Plan(goal)
@@ -170,6 +170,7 @@ func (p *planPage) plan(ctx context.Context, k *cluster, layout *rebalance.Layou
 		return nil, err
 	}
 	p.Warnings = append(p.Warnings, layout.SpaceWarnings(plan)...)
+	p.Warnings = append(p.Warnings, redundancyWarnings(plan.Moves)...)
 	p.Placed, p.NoSpace, p.BadDirs = len(plan.Placed), plan.NoSpace, layout.BadDirs()
 	p.Stuck = slices.DeleteFunc(plan.Stuck, func(s rebalance.Stuck) bool {
 		return replicas == 0 && tooFew(kadm.PartitionDetail{Topic: s.Topic, Partition: s.Partition})
@@ -179,6 +180,22 @@ func (p *planPage) plan(ctx context.Context, k *cluster, layout *rebalance.Layou
 		return chooseLeader(layout, partitions[0], plan.Moves, chosen, p.Value("leader"))
 	}
 	return plan.Moves, nil
+}
+
+// redundancyWarnings returns a warning for each replication factor to which moves lower partitions.
+func redundancyWarnings(moves []balance.Move) (warnings []string) {
+	lowered := map[int]int{}
+	for _, m := range moves {
+		if len(m.To) < len(m.From) {
+			lowered[len(m.To)]++
+		}
+	}
+	for _, factor := range slices.Sorted(maps.Keys(lowered)) {
+		warnings = append(warnings, fmt.Sprintf("this lowers the replication factor of %s to %d, which reduces "+
+			"redundancy: the other replicas are deleted, and losing the data of %s can then lose all records of a partition",
+			plural(lowered[factor], "partition"), factor, plural(factor, "broker")))
+	}
+	return warnings
 }
 
 // chooseBrokers returns the brokers in service that a form names, all if it lacks the field. The selection

@@ -63,7 +63,7 @@ func readRemoval(k *cluster, r *http.Request) (*removalPage, error) {
 	p := &removalPage{ID: int32(id), IsLeaving: layout.IsLeaving(int32(id)), Partial: layout.State.CompleteView(r.Context())}
 	progress, _, err := layout.DrainProgress(p.ID)
 	if err != nil {
-		return nil, invalid("Broker %d cannot be removed: %s.", id, safe(err.Error()))
+		return nil, invalid("Broker %d cannot be removed: %s.", id, safeText(err.Error()))
 	}
 	k.drains.measure(p.ID, p.IsLeaving, time.Now(), &progress)
 	p.Replicas, p.Size, p.Rate, p.TimeLeft = progress.Left, progress.BytesLeft, progress.Rate, progress.TimeLeft()

@@ -90,7 +90,7 @@ func (c *cluster) checkRetention(r *http.Request, change client.ConfigChange) (i
 // showRetention returns the page with the plan of a form's change, or nil if the config's form should appear again.
 func (c *cluster) showRetention(r *http.Request, f form, change client.ConfigChange) *page {
 	ctx := r.Context()
-	if f.Values == nil || !peek.AffectsRetention(change) {
+	if f.Values == nil || lacksValue(r) || !peek.AffectsRetention(change) {
 		return nil
 	}
 	plan, err := c.planRetention(ctx, change)
@@ -163,7 +163,7 @@ func describeLoss(l peek.Loss) (effects []string) {
 		age = plural(l.Ms, "millisecond")
 	}
 	add(l.ByAge, "Records are deleted when they are older than "+age+".")
-	add(l.BySize, "The oldest records are deleted when a partition exceeds "+size(l.Bytes)+".")
+	add(l.BySize, "The oldest records are deleted when a partition exceeds "+plural(l.Bytes, "byte")+".")
 	add(l.ByCompaction, "Compaction deletes more: tombstones, and records whose key has a newer record.")
 	add(l.Remote, "The records in tiered storage are deleted.")
 	add(l.IsUnknown, "The default may be shorter. It cannot be read, which needs DescribeConfigs on the cluster.")

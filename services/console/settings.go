@@ -223,13 +223,28 @@ func typedChange(r *http.Request, kind kmsg.ConfigResourceType, resource string)
 	change := client.ConfigChange{Kind: kind, Resource: resource, Name: strings.TrimSpace(r.PostFormValue("name"))}
 	if r.PostFormValue("default") == "" {
 		change.Value = new(config.ParseAmount(change.Name, strings.TrimSpace(r.PostFormValue("value"))))
+		if *change.Value == emptyValue {
+			change.Value = new("")
+		}
 	}
 	return change
+}
+
+// emptyValue is typed for an override without a value. A blank field is rejected, because it could also mean the
+// default, as it does for weir configs.
+const emptyValue = `""`
+
+func lacksValue(r *http.Request) bool {
+	return r.PostFormValue("default") == "" && strings.TrimSpace(r.PostFormValue("value")) == ""
 }
 
 // changeSetting makes a change, and returns its notices. It returns none if the user must first see a plan. shown
 // is the resource of the page, which differs from that of a change for all brokers.
 func (c *cluster) changeSetting(r *http.Request, change client.ConfigChange, shown string) (done []string, err error) {
+	if lacksValue(r) {
+		return nil, invalid("Nothing was changed, because the value is blank. To restore the default, choose “Reset to "+
+			"default”. To override it with an empty value, enter %s.", emptyValue)
+	}
 	if isConfirmed, err := c.checkRetention(r, change); !isConfirmed {
 		return nil, err
 	}

@@ -1,7 +1,6 @@
 package console
 
 import (
-	"math"
 	"strconv"
 	"strings"
 
@@ -42,20 +41,22 @@ func withoutSuffix(typed string, suffixes ...string) string {
 	return strings.TrimSpace(typed)
 }
 
-// period formats a number of milliseconds.
+// period formats a number of milliseconds exactly, as in "1 day 2 hours".
 func period(ms int64) string {
-	const second, minute, hour, day = 1000, 60_000, 3_600_000, 86_400_000
+	var terms []string
 	for _, unit := range []struct {
 		ms   int64
 		name string
-	}{{day, "day"}, {hour, "hour"}, {minute, "minute"}, {second, "second"}} {
-		if ms >= unit.ms {
-			n := strconv.FormatFloat(math.Floor(10*float64(ms)/float64(unit.ms))/10, 'f', -1, 64)
-			if n == "1" {
-				return "1 " + unit.name
-			}
-			return n + " " + unit.name + "s"
+	}{{86_400_000, "day"}, {3_600_000, "hour"}, {60_000, "minute"}, {1000, "second"}} {
+		if n := ms / unit.ms; n == 1 {
+			terms = append(terms, "1 "+unit.name)
+		} else if n > 1 { // plural would group the digits, which forms do not accept
+			terms = append(terms, strconv.FormatInt(n, 10)+" "+unit.name+"s")
 		}
+		ms %= unit.ms
 	}
-	return strconv.FormatInt(ms, 10) + " ms"
+	if ms > 0 || len(terms) == 0 {
+		terms = append(terms, strconv.FormatInt(ms, 10)+" ms")
+	}
+	return strings.Join(terms, " ")
 }

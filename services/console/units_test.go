@@ -9,7 +9,9 @@ import (
 func TestAmounts(t *testing.T) {
 	for _, x := range []struct{ name, typed, value, words string }{
 		{"retention.ms", "7d", "604800000", "7 days"},
-		{"retention.ms", "90 m", "5400000", "1.5 hours"},
+		{"retention.ms", "90 m", "5400000", "1 hour 30 minutes"},
+		{"retention.ms", "1 day 2 hours", "93600000", "1 day 2 hours"},
+		{"retention.ms", "3650 days 1 second 5 ms", "315360001005", "3650 days 1 second 5 ms"},
 		{"retention.ms", "1d", "86400000", "1 day"},
 		{"retention.ms", "-1", "-1", ""},
 		{"retention.ms", "500", "500", ""},
