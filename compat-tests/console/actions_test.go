@@ -283,8 +283,6 @@ func TestLogin(t *testing.T) {
 	b.sees("Log in")
 	b.visit("/topics/orders/delete")
 	b.fill("Log in", "user", "ada", "password", "b")
-	b.sees("Delete orders with")
-	b.fill("Delete")
 	b.sees("Your user lacks Delete on the topic.")
 	b.visit("/users?done=user") // as after an action that the user may do
 	b.sees("The result cannot be shown")

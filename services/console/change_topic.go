@@ -92,6 +92,12 @@ func (s *Console) confirmDelete(k *cluster, r *http.Request, f form) (*page, err
 		return nil, err
 	}
 	p := &deletePage{form: f, topicFrame: frame(detail, "settings")}
+	if lacks, isCertain := k.lacksDelete(detail.Topic); lacks && f.Values == nil {
+		if isCertain {
+			return nil, errLacksDelete
+		}
+		p.Problem = errLacksDelete.text + " The brokers deny the deletion unless it has Delete on the cluster."
+	}
 	p.Records, p.Complete = countOffsets(k.bounds(r.Context(), detail, time.Time{}))
 	p.Confirm = confirmation{Fields: url.Values{shownField: {detail.ID.String()}}, Button: "Delete", Danger: true,
 		Cancel: "/topics/" + detail.Topic + "/settings", Warning: k.lossWarning(r.Context(), detail.Topic)}

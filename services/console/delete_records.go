@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/client"
 	"weir/client/peek"
@@ -49,6 +50,9 @@ func showDeletions(k *cluster, r *http.Request, f form) (*page, error) {
 	t, err := k.topic(r.Context(), r.PathValue("topic"))
 	if err != nil {
 		return nil, err
+	}
+	if f.Values == nil && k.lacks(kmsg.ACLOperationDelete, kmsg.ACLResourceTypeTopic, t.Topic) {
+		return nil, errLacksDelete
 	}
 	typed := r.URL.Query()
 	p := &emptyPage{form: form{typed, f.Problem}, topicFrame: frame(t, "partitions"), Numbers: t.Partitions.Numbers()}

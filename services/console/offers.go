@@ -35,9 +35,10 @@ func (c *cluster) withheld(r *http.Request, p *page) string {
 		withhold("alter", onTopic(kmsg.ACLOperationAlter))
 		withhold("configure", onTopic(kmsg.ACLOperationAlterConfigs))
 		withhold("move", onCluster(kmsg.ACLOperationAlter))
-		// Delete on the cluster also allows it. Brokers do not report that, but they report Alter for All.
-		withhold("delete", onTopic(kmsg.ACLOperationDelete) && onCluster(kmsg.ACLOperationDelete) &&
-			onCluster(kmsg.ACLOperationAlter))
+		withhold("trim", onTopic(kmsg.ACLOperationDelete))
+		lacks, isCertain := c.lacksDelete(topic)
+		// Brokers report Alter for a user with All on the cluster.
+		withhold("delete", lacks && (isCertain || onCluster(kmsg.ACLOperationAlter)))
 	case p.Section == "groups":
 		if group, ok := p.Data.(*groupPage); ok {
 			withhold("alter", group.lacks(kmsg.ACLOperationRead))
@@ -60,4 +61,14 @@ func (c *cluster) withheld(r *http.Request, p *page) string {
 		withhold("configure", onCluster(kmsg.ACLOperationAlterConfigs))
 	}
 	return strings.Join(classes, " ")
+}
+
+// errLacksDelete replaces a plan that the brokers would certainly deny.
+var errLacksDelete = &failure{http.StatusForbidden, "Your user lacks Delete on the topic."}
+
+// lacksDelete reports whether the user may not delete a topic. Delete on the cluster also allows that, though not the
+// deletion of records. Brokers do not report it, so only a console with their authorizer is certain.
+func (c *cluster) lacksDelete(topic string) (lacks, isCertain bool) {
+	lacks = c.lacks(kmsg.ACLOperationDelete, kmsg.ACLResourceTypeTopic, topic) && !c.linksCluster(kmsg.ACLOperationDelete)
+	return lacks, c.caller.Allows != nil
 }

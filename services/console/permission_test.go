@@ -114,3 +114,16 @@ func TestHiddenTopics(t *testing.T) {
 		t.Errorf("the page counts %d of 8 hidden under-replicated partitions", n)
 	}
 }
+
+// A standalone console cannot know whether the user has Delete on the cluster, which allows no deletion of records.
+func TestPlansNameTheLackOfDelete(t *testing.T) {
+	admin := secured(t)
+	admin.post("/users/new", 200, "name", "bob", "password", "hush")
+	admin.post("/create", 200, "name", "a")
+	admin.post("/acls", 200, "permission", "allow", "principal", "bob", "operation", "read", "resource", "topic",
+		"name", "a", "pattern", "literal")
+	bob := show(t, Config{Client: loginAs("bob")}, admin.brokers()...)
+	bob.contains(bob.get("/topics/a/empty?to=end", 403), "lacks Delete on the topic.")
+	bob.contains(bob.get("/topics/a/delete", 200), "unless it has Delete on the cluster")
+	admin.lacks(admin.get("/topics/a/delete", 200), "lacks Delete")
+}
