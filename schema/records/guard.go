@@ -104,7 +104,8 @@ func (g *Guard) CheckID(ctx context.Context, r *kgo.Record, part Part) error {
 	}
 	switch {
 	case err != nil:
-		return fmt.Errorf("the %s has %s, and it is unknown whether that is a schema of topic %s: %v", part, f.ref(), r.Topic, err)
+		return fmt.Errorf("the %s has %s, and it is unknown whether that is a schema of topic %s: %s",
+			part, f.ref(), r.Topic, err.Error())
 	case !slices.Contains(owners, subject):
 		return fmt.Errorf("the %s has %s, which is not a version of subject %s, so consumers may fail to deserialize it",
 			part, f.ref(), subject)
