@@ -59,7 +59,8 @@ func newAccessFixture(t *testing.T, d demands, users int, proxyURL string) *acce
 	f.addUser("hidden-user")
 	for _, topic := range []string{"hidden-topic", "hidden-spare", "visible"} {
 		must(b.CreateTopic(ctx, 1, 1, nil, topic))
-		must(b.kafka.ProduceSync(ctx, &kgo.Record{Topic: topic, Key: []byte("17"), Value: []byte(`"hidden-record"`)}).First())
+		secrecy, _, _ := strings.Cut(topic, "-")
+		must(b.kafka.ProduceSync(ctx, &kgo.Record{Topic: topic, Key: []byte("17"), Value: []byte(`"` + secrecy + `-record"`)}).First())
 	}
 	member := b.client(kgo.ClientID("hidden-client"), kgo.ConsumerGroup("hidden-group"), kgo.ConsumeTopics("hidden-topic"), kgo.DisableAutoCommit())
 	fetched := member.PollFetches(ctx)
