@@ -19,6 +19,7 @@ const release = "994f6ac"
 var corrections = map[string]string{
 	`TestTranscripts/control: http POST $CONTROL_URL/groups/wait '{"group": "billing", "until": "caught_up", "members": 1}': ` +
 		`output[0].hint`: "no longer recommends quick configs to these clients",
+	`TestTranscripts/commands: weir topics #2: lines[2]`: "The table calls that column `OFFSETS`",
 }
 
 const heading = "## From " + release + " or older"
