@@ -1,7 +1,9 @@
 package console
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"net/http"
 	"net/url"
 	"slices"
@@ -28,6 +30,8 @@ const (
 	parallelTopics = 2
 )
 
+var errKeyOutOfTime = errors.New("the search has run out of time before this topic")
+
 // keyQuery is the form that follows a key through topics.
 type keyQuery struct {
 	Key    string
@@ -47,7 +51,7 @@ type keyGap struct{ Topic, Why, Search string }
 type keyPage struct {
 	Search   keyQuery
 	Mistake  string
-	Searched int // topics
+	Searched int // topics, without those that the search has not begun
 	Since    time.Time
 	Rows     []keyRow
 	Found    int // can be more than the rows
@@ -132,7 +136,7 @@ func (c *cluster) findKey(
 		return nil, "", kerr.TopicAuthorizationFailed
 	}
 	if budget <= 0 {
-		return nil, "The search has run out of time before this topic.", nil
+		return nil, "", errKeyOutOfTime
 	}
 	q, err := parseQuery(search, time.Now())
 	if err != nil {
@@ -175,12 +179,7 @@ func (p *keyPage) add(topic string, rows []row, why string, err error, search ur
 	for _, r := range rows {
 		p.Rows = append(p.Rows, keyRow{r, topic})
 	}
-	slices.SortStableFunc(p.Rows, func(a, b keyRow) int {
-		if order := a.Time.Compare(b.Time); order != 0 {
-			return order
-		}
-		return strings.Compare(a.Topic, b.Topic)
-	})
+	slices.SortStableFunc(p.Rows, func(a, b keyRow) int { return cmp.Or(a.Time.Compare(b.Time), cmp.Compare(a.Topic, b.Topic)) })
 	p.Rows = p.Rows[:min(len(p.Rows), keyRows)]
-	p.Searched, p.Found = p.Searched+1, p.Found+len(rows)
+	p.Searched, p.Found = p.Searched+flag(!errors.Is(err, errKeyOutOfTime)), p.Found+len(rows)
 }

@@ -153,5 +153,5 @@ func TestFollowKey(t *testing.T) {
 	s.produce(many...)
 	s.contains(s.get("/flow/key?key=17", 200), "Found at least", "the oldest 200 of those found.", "Records may be missing from 1 topic", "more matches")
 	s.pages.searchTime = 0
-	s.contains(s.get("/flow/key?key=17", 200), "Nothing found so far", "Records may be missing from 3 topics")
+	s.contains(s.get("/flow/key?key=17", 200), "Nothing found so far. Searched 0 topics", "Records may be missing from 3 topics")
 }
