@@ -18,10 +18,8 @@ import (
 	"weir/internal/text/spelling"
 )
 
-const (
-	focusChoices    = 2000 // names that the field of the focus suggests
-	suggestedTopics = 4000 // bytes of the focus's topics in the key search, which must fit into an address
-)
+// focusChoices limits the names that the field of the focus suggests.
+const focusChoices = 2000
 
 type flowPage struct {
 	*flow.Picture
@@ -73,7 +71,7 @@ func showFlow(k *cluster, r *http.Request) (*page, error) {
 	p.Picture = g.Picture(p.Focus, count)
 	p.Rows, p.Pages = pageOf(r, p.Rows)
 	p.Findings.Rows = p.Picture.Findings
-	if names := strings.Join(p.Topics, ", "); p.Focus != nil && len(names) <= suggestedTopics {
+	if names := strings.Join(p.Topics, ", "); p.Focus != nil && len(names) <= maxAddress {
 		p.Search.Topics = names
 	}
 	if !p.IsEmpty() {
