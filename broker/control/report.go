@@ -53,11 +53,12 @@ type reportTopic struct {
 // Report returns the flow, the summary and the newest records. Like Summary, it says what is missing instead of waiting.
 func (c *Control) Report(ctx context.Context) (Report, error) {
 	p := &reportPage{At: c.now(ctx), MostRecords: reportRecords, Picture: &flow.Picture{}}
-	summary, _ := c.Summary(ctx)
+	summary, found := c.summarize(ctx) // its text says which findings may be missing
 	p.Summary = summary.Text
 	v, err := newView(ctx, c)
 	if err == nil {
 		g := v.readFlow(ctx, p)
+		g.Findings = found
 		p.Picture = g.Picture(nil, func(n int64) string { return strconv.FormatInt(n, 10) })
 		err = v.reportRecords(ctx, p)
 	}
@@ -81,7 +82,7 @@ func linkInReport(p flow.Part) (page, focus string) {
 	return page, ""
 }
 
-// readFlow returns the graph, and notes in p what it lacks.
+// readFlow returns the graph without its findings, and notes in p what it lacks.
 func (v view) readFlow(ctx context.Context, p *reportPage) *flow.Graph {
 	note := func(what string, err error) {
 		if err != nil {
@@ -101,9 +102,6 @@ func (v view) readFlow(ctx context.Context, p *reportPage) *flow.Graph {
 		return nil
 	}))
 	g.IsPartial, g.Since = len(p.Gaps) > 0, p.Since
-	found, err := v.control.Findings(ctx) // the summary has its gaps
-	note("findings", err)
-	g.Findings = slices.Concat(found.Findings, found.Facts)
 	names, _, err := v.groupsByActivity(ctx)
 	hasLag := map[string]bool{}
 	for _, name := range names {

@@ -41,8 +41,14 @@ const (
 // findings. Each section begins with what was active last, because a shared broker also has earlier tests.
 // It waits for nothing: the text says which part is missing, and why.
 func (c *Control) Summary(ctx context.Context) (Summary, error) {
+	s, _ := c.summarize(ctx)
+	return s, nil
+}
+
+// summarize also returns all findings and facts, of which the summary has the first.
+func (c *Control) summarize(ctx context.Context) (Summary, []Finding) {
 	// The findings come first, because the time may not suffice for all topics.
-	findings := c.summarizeFindings(ctx)
+	findings, all := c.summarizeFindings(ctx)
 	topics, groups := section{title: "Topics, with their newest records"}, section{title: "Groups"}
 	if v, err := newView(ctx, c); err == nil {
 		v.summarizeGroups(ctx, &groups)
@@ -59,7 +65,7 @@ func (c *Control) Summary(ctx context.Context) (Summary, error) {
 	if stopped := c.notRunning(); stopped != "" {
 		text = "Brokers:" + stopped + "\n" + text
 	}
-	return Summary{text, c.faults.Activity.Uses.Load(), rejection}, nil
+	return Summary{text, c.faults.Activity.Uses.Load(), rejection}, all
 }
 
 // section is a list in a summary.
@@ -137,7 +143,7 @@ func (c *Control) summarizeClients() string {
 }
 
 // summarizeFindings orders a finding that still holds by the activity of its group or topic.
-func (c *Control) summarizeFindings(ctx context.Context) section {
+func (c *Control) summarizeFindings(ctx context.Context) (section, []Finding) {
 	began := c.now(ctx)
 	found, err := c.Findings(ctx)
 	all := byActivity(slices.Concat(found.Findings, found.Facts), func(f Finding) time.Time {
@@ -157,7 +163,7 @@ func (c *Control) summarizeFindings(ctx context.Context) section {
 	for _, gap := range found.Gaps {
 		s.gaps = append(s.gaps, "findings may be missing from "+gap)
 	}
-	return s
+	return s, all
 }
 
 // groupsByActivity returns the groups of applications, those that were active last first.
