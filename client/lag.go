@@ -164,18 +164,11 @@ func (c *Client) GroupLags(ctx context.Context, groups []Group) ([]GroupLag, err
 	var starts kadm.ListedOffsets
 	var startsErr error
 	var listing sync.WaitGroup
-	listing.Go(func() { starts, startsErr = listPartially(ctx, admin.ListStartOffsets, topics) })
-	ends, err := listPartially(ctx, admin.ListEndOffsets, topics)
+	listing.Go(func() { starts, startsErr = listPartially(ctx, admin, admin.ListStartOffsets, topics) })
+	ends, err := listPartially(ctx, admin, admin.ListEndOffsets, topics)
 	listing.Wait()
 	if err := cmp.Or(err, startsErr); err != nil {
 		return nil, err
-	}
-	if len(topics) > 0 {
-		metadata, err := admin.Metadata(ctx, slices.Collect(maps.Keys(topics))...)
-		if err != nil {
-			return nil, err
-		}
-		ends = WithUnlisted(ends, metadata.Topics)
 	}
 	lags := make([]GroupLag, len(all))
 	for i := range all {
@@ -332,19 +325,21 @@ func WithUnlisted(ends kadm.ListedOffsets, topics kadm.TopicDetails) kadm.Listed
 	return ends
 }
 
-// listPartially lists offsets of topics. It leaves out the partitions of brokers that do not
-// respond.
+// listPartially lists offsets of topics. The partitions of brokers that do not respond have an error.
 func listPartially(
-	ctx context.Context, list func(context.Context, ...string) (kadm.ListedOffsets, error), topics map[string]bool,
+	ctx context.Context, admin *kadm.Client, list func(context.Context, ...string) (kadm.ListedOffsets, error),
+	topics map[string]bool,
 ) (kadm.ListedOffsets, error) {
 	if len(topics) == 0 {
 		return nil, nil
 	}
-	offsets, err := list(ctx, slices.Sorted(maps.Keys(topics))...)
-	if Partial(err) {
-		err = nil
+	names := slices.Sorted(maps.Keys(topics))
+	offsets, err := list(ctx, names...)
+	if !Partial(err) {
+		return offsets, err
 	}
-	return offsets, err
+	metadata, err := admin.Metadata(ctx, names...)
+	return WithUnlisted(offsets, metadata.Topics), err
 }
 
 // Age returns the age of a record for people. The clock of its producer may be ahead.
