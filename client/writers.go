@@ -13,7 +13,7 @@ import (
 	"weir/protocol"
 )
 
-// ErrNoWriters means that no broker tracks who writes to its topics. The causes are those of ErrNoFindings.
+// ErrNoWriters means that no broker tracks who writes to its topics. ErrNoFindings lists the causes.
 var ErrNoWriters = errors.New("the cluster does not report its producers")
 
 // Writers returns the clients that have written to the topics that the user may describe. All brokers have counted

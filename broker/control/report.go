@@ -144,7 +144,7 @@ func (g *Group) inFlow() flow.Group {
 	return out
 }
 
-// reportRecords adds the records of the picture's topics, and then those of the next ones.
+// reportRecords adds the records of the first topics, beginning with the drawn ones.
 func (v view) reportRecords(ctx context.Context, p *reportPage) error {
 	defer func() { p.OmittedTopics = p.Picture.Topics[len(p.Topics):] }()
 	for _, name := range p.Picture.Topics[:min(len(p.Picture.Topics), reportTopics)] {

@@ -43,7 +43,7 @@ func synonymsOf(name string) []config.Synonym { return config.Lookup(config.Topi
 // AffectsRetention reports whether some value of a change's config can make records deletable.
 func AffectsRetention(change client.ConfigChange) bool { return retentionConfigOf(change) != "" }
 
-// layers has the values of configs in each source: those of a topic, and of a broker that stores it.
+// layers has the values of configs in each source, for a topic and a broker that stores it.
 type layers map[layerKey]string
 
 type layerKey struct {

@@ -8,7 +8,7 @@ import (
 	"weir/client"
 )
 
-// A proxy hides the producers of the topics that it hides, and passes on those of each broker.
+// A proxy hides the producers of the topics that it hides, and passes on each broker's list.
 func TestWritersAreFiltered(t *testing.T) {
 	t.Parallel()
 	writers := func(f filtered) (topics string, _ error) {

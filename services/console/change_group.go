@@ -57,7 +57,7 @@ type committedGroup struct {
 	client.Group
 	offsets map[client.TopicPartition]int64
 	shares  map[client.TopicPartition]*client.ShareOffset // nil unless it is a share group
-	// epoch is that of a share group. Its members can complete records without moving an offset, but they
+	// epoch is a share group's epoch. Its members can complete records without moving an offset, but they
 	// change the epoch when they join or leave.
 	epoch int32
 }

@@ -245,7 +245,7 @@ func TestLiveUpdatesMarksOfTransactions(t *testing.T) {
 // After an unclean election, new records have offsets that the page has passed.
 func TestLiveFollowsLeaders(t *testing.T) {
 	if testing.Short() {
-		t.Skip("restarts brokers")
+		t.Skip("restarting brokers is too slow for -short")
 	}
 	all := brokertest.StartCluster(t, 3)
 	s, control := show(t, Config{}, all.Addrs()...), brokertest.Control(t, all)
@@ -268,7 +268,7 @@ func TestLiveFollowsLeaders(t *testing.T) {
 
 func TestLiveWithThousandsOfPartitions(t *testing.T) {
 	if testing.Short() {
-		t.Skip("5,000 partitions")
+		t.Skip("creating 5,000 partitions is too slow for -short")
 	}
 	const partitions = 5000
 	s := start(t)

@@ -165,7 +165,7 @@ type groupPage struct {
 	Members     []client.GroupMember
 	Partitions  []groupPartition
 	Active      bool // clients read in the group, so that brokers refuse to change it
-	CanSkip     bool // a reset can skip one record and repeat none, unlike that of a share group
+	CanSkip     bool // a reset can skip one record and repeat none, unlike a share group's
 	ResetConfig string
 	Settings    bool // the group can have settings
 	OutOfRange  bool // a committed offset is outside its log

@@ -60,7 +60,7 @@ func failedPartly(r *http.Request, done, all int, what string, err error) error 
 		sentence(problemOf(explainChange(r, err))))}
 }
 
-// firstFailure returns the number of errors, and that of the first partition. It skips nil, and errors with the code
+// firstFailure returns the number of errors, and the first partition's error. It skips nil, and errors with the code
 // harmless.
 func firstFailure(results map[client.TopicPartition]error, harmless protocol.Code) (n int, first error) {
 	for _, p := range client.SortedPartitions(results) {
@@ -75,7 +75,7 @@ func firstFailure(results map[client.TopicPartition]error, harmless protocol.Cod
 	return n, first
 }
 
-// doneUnless returns the name of a notice, or that of its twin for a request that has changed nothing.
+// doneUnless returns the name of a notice, or its twin's name for a request that has changed nothing.
 func doneUnless(isSame bool, name string) string {
 	if isSame {
 		return name + "-same"

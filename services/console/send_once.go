@@ -13,7 +13,7 @@ import (
 	"weir/internal/text/lazyregexp"
 )
 
-// onceField has a random value that tells the forms of one page from those of all others.
+// onceField has a random value that distinguishes one page's forms from all others.
 const onceField = "once"
 
 // postFormTag finds no text of users, because templates escape it.

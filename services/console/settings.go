@@ -239,7 +239,7 @@ func lacksValue(r *http.Request) bool {
 }
 
 // changeSetting makes a change, and returns its notices. It returns none if the user must first see a plan. shown
-// is the resource of the page, which differs from that of a change for all brokers.
+// is the resource of the page, which a change for all brokers does not name.
 func (c *cluster) changeSetting(r *http.Request, change client.ConfigChange, shown string) (done []string, err error) {
 	if lacksValue(r) {
 		return nil, invalid("Nothing was changed, because the value is blank. To restore the default, choose “Reset to "+

@@ -20,7 +20,7 @@ type Graph struct {
 	Findings []findings.Finding
 	// IsPartial is set if some writers may be missing, so that their records are lower bounds.
 	IsPartial bool
-	// Since is when the last broker began to count. An arrow with older records may lack those of that broker.
+	// Since is when the last broker began to count. An arrow with older records may lack that broker's.
 	Since time.Time
 }
 

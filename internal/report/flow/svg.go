@@ -144,7 +144,7 @@ func (p *Picture) shapeOf(b *box, links Links) *shape {
 	return s
 }
 
-// center places a shape and its texts. Those of a box are aligned left, and those of an arrow are centered.
+// center places a shape and its texts. A box's texts are aligned left, and an arrow's are centered.
 func (s *shape) center(x, y float64) {
 	const baseline = 12
 	s.X, s.Y = math.Round(x-s.Width/2), math.Round(y-s.Height/2)

@@ -16,7 +16,7 @@ import (
 type Writer struct {
 	findings.Client
 	Topic string `json:"-"`
-	// Records includes those of aborted transactions, but no duplicates that the broker has recognized.
+	// Records includes aborted records, but no duplicates that the broker has recognized.
 	Records int64     `json:"records"`
 	First   time.Time `json:"first"` // when the broker appended the first of them
 	Last    time.Time `json:"last"`
