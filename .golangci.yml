@@ -25,13 +25,13 @@ linters:
     # Each rule denies imports that must never happen. A pkg is a prefix, unless it ends with $.
     depguard:
       rules:
-        # The layers of docs/ARCHITECTURE.md, from the bottom. Go itself keeps others out of a directory called internal.
+        # The layers of docs/contributing/ARCHITECTURE.md, from the bottom. Go itself keeps others out of a directory called internal.
         leaves:
           list-mode: lax
           files: ["${config-path}/{protocol,internal}/**", "!$test"]
           allow: [weir/protocol, weir/internal]
           deny: &higher
-            - {pkg: weir/, desc: "a layer imports only those below it: see docs/ARCHITECTURE.md"}
+            - {pkg: weir/, desc: "a layer imports only those below it: see docs/contributing/ARCHITECTURE.md"}
         config:
           list-mode: lax
           files: ["${config-path}/config/**", "!$test"]
@@ -87,7 +87,7 @@ linters:
         cluster:
           files: ["${config-path}/broker/internal/cluster/**", "!$test"]
           deny:
-            - {pkg: weir/broker/internal/node, desc: &group "a group imports only those below it: see docs/ARCHITECTURE.md"}
+            - {pkg: weir/broker/internal/node, desc: &group "a group imports only those below it: see docs/contributing/ARCHITECTURE.md"}
         request:
           files: ["${config-path}/broker/internal/request/**", "!$test"]
           deny:

@@ -76,7 +76,7 @@ help:
 	@echo 'make test-virtual  only the clusters in virtual time, or those that match RUN=pattern'
 	@echo 'make soak     random seeds, fuzzing and all compatibility suites, or SUITES="faults tools"; installs what they need'
 	@echo 'make compat   only the compatibility suites of make soak'
-	@echo 'make bench    the figures of docs/benchmarks.md, beside Kafka (Java, Maven, Python, Node.js, Rust, kcat, jq, root; 110 minutes)'
+	@echo 'make bench    the figures of docs/reference/benchmarks.md, beside Kafka (Java, Maven, Python, Node.js, Rust, kcat, jq, root; 110 minutes)'
 	@echo 'make image    a container image, for another machine with ARCH=arm64 (Docker; with mmdebstrap, no registry)'
 	@echo 'make platforms  compile the program for each platform of make dist'
 	@echo 'make cross-vet  go vet for macOS and Windows'

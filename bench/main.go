@@ -31,8 +31,8 @@ var (
 	resultsFolder = filepath.Join("bench", "results")
 	dataFolder    = filepath.Join("bin", "bench-data")
 	reasonsFile   = filepath.Join("bench", "misses.txt")
-	pageFile      = filepath.Join("docs", "benchmarks.md")
-	chartFile     = filepath.Join("docs", "benchmarks.svg")
+	pageFile      = filepath.Join("docs", "reference", "benchmarks.md")
+	chartFile     = filepath.Join("docs", "reference", "benchmarks.svg")
 	readmeFile    = "README.md"
 )
 

@@ -22,7 +22,7 @@ lowest and highest in parentheses.
 ![Weir's advantage over Kafka in each row of the table above](benchmarks.svg)
 `
 	pageBare = `
-A [bare server](../bench/bare.go) in Go that only reads each request, appends its batch to a file and responds needs
+A [bare server](../../bench/bare.go) in Go that only reads each request, appends its batch to a file and responds needs
 %s, or %s times Kafka's CPU time. Weir needs %s times the bare server's.
 
 About half of Weir's CPU time is in the system calls that read, append and respond, and a seventh in Go's scheduler.
@@ -49,7 +49,7 @@ tiered storage (commit ac8ec45). The disk matters for two reasons, whose profile
 
 * Weir's segments have at most 64 MiB, and it syncs each full one in the background. Kafka's have 1 GiB by default, so its
   records stay in the page cache in runs of this size. Appends wait for the file system's journal, which shares the disk
-  with those syncs. On Linux, Weir [keeps the disk's queue short](decisions/0039-write-back-in-steps.md).
+  with those syncs. On Linux, Weir [keeps the disk's queue short](../contributing/decisions/0039-write-back-in-steps.md).
 * Tiered storage in a local directory writes each record twice. Weir also reads, verifies and indexes each segment, and
   syncs its object before it deletes the local records.
 
@@ -114,7 +114,7 @@ func publishedFiles(root string) (map[string]string, error) {
 	}, nil
 }
 
-// formatPage returns docs/benchmarks.md, which begins with the rows first of the outcome head.
+// formatPage returns docs/reference/benchmarks.md, which begins with the rows first of the outcome head.
 func formatPage(all []outcome, head outcome, first []measured, tests testTimes) (string, error) {
 	var page strings.Builder
 	fmt.Fprintf(&page, pageHead, head.Kafka, formatTable(first))

@@ -72,7 +72,7 @@ func TestPhasesOfATableShareCommitAndMachine(t *testing.T) {
 // Results of test runs are not committed.
 func TestStoredResultsAreRead(t *testing.T) {
 	var manual strings.Builder
-	pages, err := filepath.Glob("../docs/*.md")
+	pages, err := filepath.Glob("../docs/*/*.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -111,7 +111,7 @@ var sections = []section{
 			"gap between a producer's\nacknowledgements. Kafka waits for the broker's session to time out, while Weir " +
 			"checks a broker\nas soon as its connections close. Idle nodes have 100 partitions. With a round trip of " +
 			"20 ms between the nodes, they use\nSASL_SSL, and Kafka has " +
-			"[larger buffers and fetch sizes](../bench/network_linux.go). Throughput is then that of 48 " +
+			"[larger buffers and fetch sizes](../../bench/network_linux.go). Throughput is then that of 48 " +
 			"producers\nto six partitions.", []row{
 			{"Start an empty cluster", "three brokers start, empty", "ms", "ms"},
 			{"CPU time of three idle nodes", bothIdle, idleCPU, "ms/s"},

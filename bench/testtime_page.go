@@ -28,7 +28,7 @@ var timers = []timer{
 		"The client commits automatically every 5 s."},
 	{"quick (confluent-kafka.*|kafka-python|aiokafka|java-848) E commit", 5250,
 		"The client commits automatically every 5 s. Quick configs keep that interval, because with a shorter one this client would " +
-			"[commit while a handler still works](test-your-application.md#waits); kafka-python shares aiokafka's configs."},
+			"[commit while a handler still works](../test/waits.md#waits); kafka-python shares aiokafka's configs."},
 	{"wait sarama E commit", 1400, "sarama commits automatically every second."},
 	{"wait (confluent-kafka|kafka-python|aiokafka|kafkajs|java|sarama|kafka-go) C rebalance", 3400,
 		"The first member of a classic group learns of the rebalance at its next heartbeat, every 3 s."},
@@ -141,7 +141,7 @@ Once its broker runs, an application's test mostly waits for timers. These tests
 %s
 The table has seconds for **Kafka / [kfake](https://pkg.go.dev/github.com/twmb/franz-go/pkg/kfake) / Weir / Weir with
 quick client configs**. Weir runs with ` + "`--ephemeral`" + `. The first three have default client configs, and the last has
-those that the [test packages](test-your-application.md) offer. Clients that end in 848 use KIP-848 groups.
+those that the [test packages](../test/waits.md) offer. Clients that end in 848 use KIP-848 groups.
 
 `
 

@@ -21,7 +21,7 @@ func (b *Broker) CheckServing() error { return node.Of(b).CheckServing() }
 // a partition with two replicas behind may refuse producers (min.insync.replicas).
 func (b *Broker) CheckInSync() error { return node.Of(b).CheckInSync() }
 
-// WriteMetrics writes the metrics of the broker in Prometheus' text format. docs/metrics.md lists
+// WriteMetrics writes the metrics of the broker in Prometheus' text format. docs/reference/metrics.md lists
 // them. They do not include metrics of the Go runtime, which belong to the whole process. While a disk
 // hangs, the values that depend on it are omitted.
 func (b *Broker) WriteMetrics(ctx context.Context, w io.Writer) error {

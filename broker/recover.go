@@ -40,7 +40,7 @@ type Recovery struct {
 	Histories []string
 }
 
-// RecoveryOptions are the flags of weir cluster recover; see docs/backup.md.
+// RecoveryOptions are the flags of weir cluster recover; see docs/operate/backup.md.
 type RecoveryOptions struct {
 	// Restore recovers even if most voters are intact, and requires all nodes but Without. NewCluster does the
 	// same for copies, which become a separate cluster.

@@ -9,7 +9,7 @@ import (
 )
 
 // The limits of the program. People download it for each test run, and every start pays for what
-// happens before main. If you raise a limit, say why in docs/decisions/0001-libraries.md.
+// happens before main. If you raise a limit, say why in docs/contributing/decisions/0001-libraries.md.
 const (
 	maxBinary         = 100_000_000 // bytes on disk
 	maxInitialization = 3_300_000   // bytes that all packages allocate before main runs

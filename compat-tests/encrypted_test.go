@@ -28,7 +28,7 @@ func encryptedAddress(t *testing.T, upstream, mode string) string {
 }
 
 // notEncrypted lists the tests of franz-go's client that cannot pass with encrypted records, with
-// the reason. docs/filters/encrypt.md has the same list.
+// the reason. docs/reference/filters/encrypt.md has the same list.
 var notEncrypted = map[string]string{
 	"TestConsumeMaxDecompressBatchBytes": "its batch of 3 MiB fits into max.message.bytes only if it is compressed",
 }

@@ -28,7 +28,7 @@ func TestKeptIndexes(t *testing.T) {
 		unpack(t, keptFile(commit, "-indexes.tar.gz"), dir)
 		for _, pattern := range []string{sealedIndex, activeIndex} {
 			path, index := onlyFile(t, dir, pattern)
-			// docs/formats/segment.md has the layout.
+			// docs/reference/formats/segment.md has the layout.
 			if points := int(binary.LittleEndian.Uint32(index[56:])); len(index) != 72+24*points+2*points+4 {
 				t.Errorf("%s has no trailer: %d bytes for %d points", path, len(index), points)
 			}

@@ -11,7 +11,7 @@ import (
 	"weir/compat-tests/internal/manual"
 )
 
-// The tests in docs/library.md pass in a new module, after each of the two ways to add Weir to it.
+// The tests in docs/stack/go.md pass in a new module, after each of the two ways to add Weir to it.
 func TestReadmeLibrary(t *testing.T) {
 	long(t)
 	if _, err := exec.LookPath("git"); err != nil {
@@ -21,7 +21,7 @@ func TestReadmeLibrary(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	text, err := os.ReadFile(filepath.Join(root, "docs", "library.md"))
+	text, err := os.ReadFile(filepath.Join(root, "docs", "stack/go.md"))
 	if err != nil {
 		t.Fatal(err)
 	}

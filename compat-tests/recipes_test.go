@@ -10,7 +10,7 @@ import (
 	"weir/compat-tests/internal/manual"
 )
 
-// recipe is a section of docs/recipes.md, with a shell for it.
+// recipe is a section of docs/test/recipes.md, with a shell for it.
 type recipe struct {
 	*manual.Shell
 	t     *testing.T
@@ -98,7 +98,7 @@ $consumer --max-messages 1`)
 }
 
 func TestRecipes(t *testing.T) {
-	page, binary := readPage(t, "recipes.md", "curl", "python3")
+	page, binary := readPage(t, "test/recipes.md", "curl", "python3")
 	var headings []string
 	for _, m := range regexp.MustCompile(`(?m)^## (.*)`).FindAllStringSubmatch(page, -1) {
 		headings = append(headings, m[1])

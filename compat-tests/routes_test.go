@@ -23,7 +23,7 @@ func startRoutes(t *testing.T, home, other string, topics ...string) string {
 }
 
 // notAcrossClusters lists the tests of franz-go's client that need all their topics in one cluster.
-// Their brokers assign partitions, or write transactions. docs/routing.md says so.
+// Their brokers assign partitions, or write transactions. docs/operate/routing.md says so.
 var notAcrossClusters = []string{
 	"TestTxnEtl", "TestShareGroup", "TestShareGroupAckOnClose", "TestShareGroupETL", "TestShareGroupOffsetsAdmin",
 	"Test848RegexBrokerResolves", "TestConsumeRegexShareSkipsInternal",

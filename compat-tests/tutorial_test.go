@@ -42,7 +42,7 @@ func checkCleanedUp(t *testing.T, shell *manual.Shell) {
 var htmlTags = regexp.MustCompile(`(\s|<[^>]*>)+`)
 
 func TestTutorial(t *testing.T) {
-	page, binary := readPage(t, "tutorial.md", "curl")
+	page, binary := readPage(t, "start/tutorial.md", "curl")
 	// The soak suite explore follows this section, which waits for a minute.
 	page = strings.Replace(page, manual.Section(t, page, "Find a record that a service can lose"), "\n", 1)
 	shell, steps := manual.StartAtDefaults(t, binary, freePort(t), page)
@@ -57,11 +57,11 @@ func TestTutorial(t *testing.T) {
 	checkCleanedUp(t, shell)
 }
 
-func TestFailoverPage(t *testing.T) { runPage(t, "failover.md") }
+func TestFailoverPage(t *testing.T) { runPage(t, "operate/failover.md") }
 
-func TestBackupPage(t *testing.T) { runPage(t, "backup.md") }
+func TestBackupPage(t *testing.T) { runPage(t, "operate/backup.md") }
 
-func TestSecurityPage(t *testing.T) { runPage(t, "security.md") }
+func TestSecurityPage(t *testing.T) { runPage(t, "operate/security.md") }
 
 // runPage checks that a page's commands run in one shell, with free ports, and print what the page shows.
 func runPage(t *testing.T, name string) {

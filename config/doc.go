@@ -10,7 +10,7 @@
 // count in TestRows. If Kafka has no such setting, set Weir. For a topic setting, also set
 // Internal: brokers then describe it only if it has a value. If partitions act on the setting, set
 // Honoured, and add a field to Topic and a case to setValue in compile.go. Then describe the
-// setting in docs/configuration.md.
+// setting in docs/reference/configuration.md.
 //
 // The layer has the configs of all programs. It may import protocol and internal.
 package config

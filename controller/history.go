@@ -155,5 +155,5 @@ type RollbackError struct {
 func (e *RollbackError) Error() string {
 	return "the cluster's metadata has gone back in time, as after a restore: " + e.Evidence + ". Nothing was deleted. " +
 		`Stop all nodes, and run "weir cluster recover --restore" on one that has the controller role, while any others ` +
-		`run "weir cluster recover --standby". If this is a copy of a live cluster, add --new-cluster to both (docs/backup.md)`
+		`run "weir cluster recover --standby". If this is a copy of a live cluster, add --new-cluster to both (docs/operate/backup.md)`
 }

@@ -3,7 +3,7 @@
 //
 // The package knows nothing of topics, leaders or producers, which are in broker/internal/replication/partition. Of
 // Kafka's formats it knows only the record batch, and only compaction decodes records. The
-// weaknesses of tidwall/wal (see docs/decisions) are hidden here, each with a test. Start reading
+// weaknesses of tidwall/wal (see docs/contributing/decisions) are hidden here, each with a test. Start reading
 // at dir.go, which manages a log directory, then log.go, which manages the log of a partition.
 // Compaction is in clean.go, and the repair of damage in repair.go.
 //

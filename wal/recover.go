@@ -11,7 +11,7 @@ import (
 )
 
 // Loading a log has two steps: inspect reads the files and decides, and repair changes them. The
-// position in the checkpoint divides the log (docs/decisions/0019-corruption.md):
+// position in the checkpoint divides the log (docs/contributing/decisions/0019-corruption.md):
 //
 //   - Below it, everything was durable. Invalid, truncated and missing segments are damage: nothing
 //     is cut, and the log does not end below the position. A segment with a matching sidecar is not

@@ -83,7 +83,7 @@ func copyTree(t *testing.T, from string) string {
 }
 
 // isOutsideOfCRC reports whether a byte of a batch belongs to the base offset or the leader epoch.
-// Kafka's format has no checksum for these, see docs/formats/segment.md.
+// Kafka's format has no checksum for these, see docs/reference/formats/segment.md.
 func isOutsideOfCRC(at int) bool {
 	return at >= 0 && at < 8 || at >= 12 && at < 16
 }

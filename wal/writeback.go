@@ -9,7 +9,7 @@ import (
 // A sync queues all unsynced data of a file at the disk. The file system's own reads and writes then
 // wait behind that data, and appends to any log wait for those: on ext4, even a write to the page
 // cache needs the journal, for the modification time. So sealing first writes a segment back in
-// steps, which keep the disk busy and its queue short (docs/decisions/0039-write-back-in-steps.md).
+// steps, which keep the disk busy and its queue short (docs/contributing/decisions/0039-write-back-in-steps.md).
 const (
 	// The background workers of a directory divide maxStep, so that the queue has about two of them
 	// however many logs are being sealed.

@@ -7,6 +7,6 @@ package brokertest
 //	b := brokertest.Start(t, brokertest.Branch("staging:9092"),
 //		brokertest.Set("branch.topics", "orders.*"))
 //
-// docs/branches.md describes branches, and docs/configuration.md their settings, which begin with
+// docs/test/branches.md describes branches, and docs/reference/configuration.md their settings, which begin with
 // "branch".
 func Branch(source string) Option { return Set("branch", source) }

@@ -12,7 +12,7 @@ import (
 	"weir/broker/fault"
 )
 
-// The types of the control API, which docs/control.md describes.
+// The types of the control API, which docs/reference/control.md describes.
 type (
 	// Topic is a topic to create.
 	Topic = control.Topic

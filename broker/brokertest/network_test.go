@@ -335,7 +335,7 @@ func TestVirtualExampleIsInTheDocs(t *testing.T) {
 		return string(text)
 	}
 	example := strings.Replace(read("network_example_test.go"), "package brokertest_test", "package orders", 1)
-	if !strings.Contains(read("../../docs/library.md"), example) {
-		t.Error("the example in docs/library.md differs from network_example_test.go")
+	if !strings.Contains(read("../../docs/stack/go.md"), example) {
+		t.Error("the example in docs/stack/go.md differs from network_example_test.go")
 	}
 }

@@ -8,7 +8,7 @@ import (
 )
 
 // Fixtures creates the topics, group configs, users, access control entries and records in the
-// directory dir when a broker starts. docs/fixtures.md describes the files. A mistake in a file
+// directory dir when a broker starts. docs/test/fixtures.md describes the files. A mistake in a file
 // fails the test.
 func Fixtures(dir string) Option { return Set("fixtures", dir) }
 

@@ -24,7 +24,7 @@ type scope struct {
 //   - the offsets that a client with manual assignment has fetched, if no consumer has joined, until a reset
 //     after it has disconnected.
 //
-// docs/control.md and the package comment list the cases in which a test must name its topics.
+// docs/reference/control.md and the package comment list the cases in which a test must name its topics.
 func (v view) topicsOf(g *Group, in scope) []string {
 	if len(in.named) > 0 {
 		return sortedSet(in.named)

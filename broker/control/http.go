@@ -126,7 +126,7 @@ type httpOperation struct {
 	run    func(context.Context) (any, error)
 }
 
-// operations lists all operations. docs/control.md describes them.
+// operations lists all operations. docs/reference/control.md describes them.
 func (c *Control) operations() []httpOperation {
 	var (
 		none     struct{}

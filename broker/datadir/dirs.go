@@ -151,7 +151,7 @@ func (d *Dirs) checkOwner(x *dir) error {
 	}
 	if d.cfg.ChangesCluster {
 		if x.kafka != nil {
-			return fmt.Errorf("%s has Kafka's files, whose cluster id cannot change: remove them first (docs/kafka-data.md)", x.top)
+			return fmt.Errorf("%s has Kafka's files, whose cluster id cannot change: remove them first (docs/operate/kafka-data.md)", x.top)
 		}
 		d.clusterID = ""
 	}

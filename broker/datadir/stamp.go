@@ -82,7 +82,7 @@ func (all stamps) check() error {
 	return remedy.With(fmt.Errorf("this node's directories belong to different clusters: %s. Nothing was changed. Stop the node, and "+
 		"mount the volumes of one cluster. Or replace each directory of the other cluster, in log.dirs or metadata.log.dir, with its "+
 		"subdirectory %s/TIME-CLUSTER for the cluster that you keep, or else with an empty one. To keep the records of both, "+
-		`run "weir cluster recover --restore --adopt TOPIC" (docs/lost-data.md)`,
+		`run "weir cluster recover --restore --adopt TOPIC" (docs/operate/lost-data.md)`,
 		strings.Join(owners, ", "), asideName), remedy.FollowMessage)
 }
 

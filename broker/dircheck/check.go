@@ -133,7 +133,7 @@ func (r *Report) checkMetadata() {
 		if d.Redundant {
 			r.Repairs = append(r.Repairs, Note{d.Path, d.Reason + ": other files have the same metadata"})
 		} else {
-			r.Errors = append(r.Errors, Note{d.Path, d.Reason + `; see "Damaged metadata" in docs/damage.md`})
+			r.Errors = append(r.Errors, Note{d.Path, d.Reason + `; see "Damaged metadata" in docs/operate/damage.md`})
 		}
 	}
 }

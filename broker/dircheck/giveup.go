@@ -93,7 +93,7 @@ func (d Range) checkGiveUp(isNamed bool) error {
 	default:
 		return nil
 	}
-	return fmt.Errorf("%s (see docs/damage.md). To discard the records anyway, add --partition %s", reason,
+	return fmt.Errorf("%s (see docs/operate/damage.md). To discard the records anyway, add --partition %s", reason,
 		d.partitionName())
 }
 

@@ -1,4 +1,4 @@
-// Package explore decides what weir run --explore does to a test suite, and what follows from it. docs/explore.md is
+// Package explore decides what weir run --explore does to a test suite, and what follows from it. docs/test/explore.md is
 // its manual. It is pure: the caller supplies the time, serializes the calls, and carries out the decisions.
 //
 // A Machine sees one run. In the undisturbed run, it makes a Survey of the topics that may be inputs and outputs. A Search

@@ -1,5 +1,5 @@
 // Package fault has the faults that tests inject through the control API, and decides which requests
-// they hit. Package api carries them out. docs/control.md describes them for users.
+// they hit. Package api carries them out. docs/reference/control.md describes them for users.
 //
 // Start with Spec in spec.go, and Set in set.go. split.go finds the selected parts of a request, and
 // errors.go has the errors that each request type can return. observer.go shows a test which

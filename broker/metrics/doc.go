@@ -11,7 +11,7 @@
 // the metrics with Kafka's names. If Snapshot lacks the value, add a field, and set it in the
 // Measure of the package that knows the value (broker/internal/request/server, broker/internal/replication/replica or
 // broker/internal/request/coordinators), or in WriteMetrics in broker/internal/node/metrics.go. Then update
-// docs/metrics.md:
+// docs/reference/metrics.md:
 //
 //	go test ./broker/metrics -run TestDocs -rewrite
 package metrics

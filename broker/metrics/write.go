@@ -11,7 +11,7 @@ import (
 )
 
 // Family is a metric with its name, type, labels and help text. A test copies them to
-// docs/metrics.md.
+// docs/reference/metrics.md.
 type Family struct {
 	Name, Type, Labels, Help string
 

@@ -48,7 +48,7 @@ func isMasked(r *kgo.Record) bool {
 	return slices.ContainsFunc(r.Headers, func(h kgo.RecordHeader) bool { return h.Key == "weir-mask" })
 }
 
-// encrypted is the magic and the version of docs/formats/encryption.md.
+// encrypted is the magic and the version of docs/reference/formats/encryption.md.
 var encrypted = []byte("\xeeWE\x01")
 
 func isEncrypted(r *kgo.Record) bool {

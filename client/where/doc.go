@@ -1,5 +1,5 @@
 // Package where implements the filter language of the console and the commands, such as
-// total > 100 and @headers.type = paid. Start with Parse; docs/filters.md describes the language.
+// total > 100 and @headers.type = paid. Start with Parse; docs/reference/where.md describes the language.
 //
 // A field and a condition's value are both operands, whose types select a row of the table comparisons.
 // Whether a value is mistaken is decided from all scanned records and their schemas: see evidence.

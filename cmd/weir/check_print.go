@@ -83,6 +83,6 @@ func printVerdict(w io.Writer, r *dircheck.Report, giveUp bool) {
 		commands.BytesText(&r.Bytes))
 	if len(r.Damaged) > 0 && !giveUp {
 		fmt.Fprintln(w, "If no other replica and no backup has these records, discard them with "+
-			"--give-up-damaged. See docs/damage.md.")
+			"--give-up-damaged. See docs/operate/damage.md.")
 	}
 }

@@ -121,7 +121,7 @@ func runRecover(p process, f recoverFlags) error {
 	fmt.Fprintf(p.out, "The quorum is rebuilt. Start the stopped nodes (%s), and then replace any lost nodes with empty ones.\n"+
 		"Do not repeat this command on the other nodes.\n"+
 		"Stop all clients first, and start them afterwards: they remember offsets, sequence numbers and schema ids that are lost.\n"+
-		"The brokers log each transaction that they abort because its outcome is lost (docs/backup.md).\n", ids(done.Stopped))
+		"The brokers log each transaction that they abort because its outcome is lost (docs/operate/backup.md).\n", ids(done.Stopped))
 	if done.NewClusterID != "" {
 		fmt.Fprintf(p.out, "If the copies' configurations set cluster.id, first change it to %s.\n", done.NewClusterID)
 	}

@@ -28,7 +28,7 @@ const ephemeralFlag = ephemeral.Flag
 const secureFlag = "--secure"
 
 // ephemeralBroker is what --ephemeral changes: a program in any language starts such a broker for
-// its tests. docs/ephemeral.md is the promise to these programs.
+// its tests. docs/reference/ephemeral.md is the promise to these programs.
 type ephemeralBroker struct {
 	on        bool
 	nodes     int    // the number of brokers
@@ -62,7 +62,7 @@ func (e *ephemeralBroker) watch() {
 // calls use the same directory and credentials.
 func (e *ephemeralBroker) addDefaults(given []config.Source) (_ []config.Source, err error) {
 	if !e.on && e.secure != "" {
-		return nil, errors.New("--secure requires --ephemeral: docs/security.md explains how to secure other brokers")
+		return nil, errors.New("--secure requires --ephemeral: docs/operate/security.md explains how to secure other brokers")
 	}
 	if !e.on {
 		return given, nil

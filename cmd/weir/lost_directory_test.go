@@ -126,7 +126,7 @@ func TestLostDirectoryIsExplained(t *testing.T) {
 
 func TestStatusShowsEmptiedPartitions(t *testing.T) {
 	e := startEmptied(t, "continue")
-	e.await("restarted empty.*: 1 of __consumer_offsets, 1 of secret.*docs/lost-data.md", "cluster status --wait 0")
+	e.await("restarted empty.*: 1 of __consumer_offsets, 1 of secret.*docs/operate/lost-data.md", "cluster status --wait 0")
 	commandsAt(t, e.server)("acls deny ANONYMOUS all --topic secret", 0)
 	out := e.await(`1 of unlisted topics.*"emptied".*"topic": "__consumer_offsets"`, "cluster status", "cluster status --json")
 	if strings.Contains(out, "secret") {

@@ -38,7 +38,7 @@ func (e *ephemeralBroker) startNodes(ctx context.Context, cfg broker.Config) (*n
 	case e.nodes < 1:
 		return nil, fmt.Errorf("--nodes %d: must be at least 1", e.nodes)
 	case !e.on:
-		return nil, errors.New("--nodes requires --ephemeral: docs/cluster.md explains how to run a cluster without it")
+		return nil, errors.New("--nodes requires --ephemeral: docs/operate/cluster.md explains how to run a cluster without it")
 	}
 	static := cfg.Settings
 	for _, name := range clusterSettings {

@@ -17,7 +17,7 @@ import (
 // The ExecReload of the systemd unit in the manual succeeds only if the new process is ready.
 func TestReloadCommandOfUnit(t *testing.T) {
 	t.Parallel()
-	page, err := os.ReadFile("../../docs/proxy.md")
+	page, err := os.ReadFile("../../docs/operate/proxy.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -58,7 +58,7 @@ func offerSetAside(err error, s *config.Static) error {
 	if len(paths) == 0 {
 		return err
 	}
-	return remedy.With(fmt.Errorf("%w. There is set-aside cluster data in %s (docs/lost-data.md)", err, strings.Join(paths, " and ")),
+	return remedy.With(fmt.Errorf("%w. There is set-aside cluster data in %s (docs/operate/lost-data.md)", err, strings.Join(paths, " and ")),
 		remedy.Advice("Free space on that disk, or enlarge it. Then run docker compose up -d."),
 		remedy.Run{When: "To DELETE the set-aside cluster data, with its records", Command: append([]string{"rm", "-r"}, paths...)})
 }
@@ -86,7 +86,7 @@ func remediesOf(err error, dirs []string) []remedy.Remedy {
 		return []remedy.Remedy{remedy.FollowMessage, remedy.StartEmpty}
 	case says("initial.broker.registration.timeout.ms"):
 		return []remedy.Remedy{remedy.Advice("Start the other nodes with docker compose up -d, and read their logs."),
-			remedy.Advice(`If most voters are lost, see "Recover in Compose" in docs/backup.md.`)}
+			remedy.Advice(`If most voters are lost, see "Recover in Compose" in docs/operate/backup.md.`)}
 	case !slices.ContainsFunc(dirs, says):
 		return []remedy.Remedy{remedy.FollowMessage}
 	case errors.Is(err, fs.ErrPermission) && says("chown"):

@@ -81,7 +81,7 @@ func TestAnonymousVolumeOfReplacedImage(t *testing.T) {
 	t.Cleanup(func() { p.must(exec.Command("docker", "rmi", original).Run()) })
 	root, err := compat.Root()
 	p.must(err)
-	text := manual.Section(t, manual.Read(t, root, "image.md"), "Keep the records in an anonymous volume")
+	text := manual.Section(t, manual.Read(t, root, "operate/image.md"), "Keep the records in an anonymous volume")
 	blocks := manual.Blocks(text, "yaml")
 
 	// follow switches to Weir's image, with the volumes that a block of the page lists.

@@ -4,6 +4,6 @@
 //
 // With WEIR_SCREENSHOTS set to the absolute path of a folder, the tests keep a picture of each page
 // there. The manual's pictures are crops of four: docs/console.png of group-light-1280.png, and in
-// docs/console, topics.png of topics-light-1280.png, flow.png of flow-light-1280.png and records.png of
+// docs/test/console, topics.png of topics-light-1280.png, flow.png of flow-light-1280.png and records.png of
 // list-dark-1280.png.
 package console

@@ -3,7 +3,7 @@
 //
 // It contains only tests. A case (cases_*_test.go) is a script of requests that runs against each
 // broker in turn, with the same topic names. rules_test.go lists the fields that may differ between
-// any two brokers (ids, addresses, times), and the differences that docs/compatibility.md
+// any two brokers (ids, addresses, times), and the differences that docs/reference/compatibility.md
 // documents. raw_test.go sends bytes that are not valid requests. users_test.go repeats requests of
 // every API key as users with different permissions. old_test.go compares the versions that Kafka 4
 // has removed with Kafka 3.9. Start reading at differential_test.go.

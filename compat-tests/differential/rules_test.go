@@ -51,7 +51,7 @@ var free = []struct {
 	{"DescribeConfigs.Resources[1].Configs[log.dir*].*Value", "a path", bothOrNeither},
 }
 
-// known lists the differences that docs/compatibility.md documents. says is a part of the sentence
+// known lists the differences that docs/reference/compatibility.md documents. says is a part of the sentence
 // on that page; internal/repo/lint checks that the page contains it.
 var known = []struct {
 	key  int16
@@ -164,7 +164,7 @@ var mustServe = []int16{0, 1, 2, 3, 8, 9, 10, 11, 12, 13, 14, 15, 16, 18, 19, 20
 
 var apiKey = regexp.MustCompile(`^ApiVersions\.ApiKeys(\[(\d+)\](\..*)?)?$`)
 
-// notServedYet allows ApiVersions to omit the keys that docs/compatibility.md lists as unsupported.
+// notServedYet allows ApiVersions to omit the keys that docs/reference/compatibility.md lists as unsupported.
 // The versions of all other keys must equal Kafka's.
 func notServedYet(d difference) bool {
 	m := apiKey.FindStringSubmatch(d.path)
@@ -185,7 +185,7 @@ func notServedYet(d difference) bool {
 var oldApiVersions = regexp.MustCompile(`\(ApiVersions v[0-2]\)$`)
 
 // isForOldClients allows the response to old versions of ApiVersions to begin with the versions
-// that Kafka 4 has removed, as docs/compatibility.md says. TestOldRequests compares them with Kafka
+// that Kafka 4 has removed, as docs/reference/compatibility.md says. TestOldRequests compares them with Kafka
 // 3.9.
 func isForOldClients(d difference) bool {
 	return oldApiVersions.MatchString(d.step) && strings.HasSuffix(d.path, ".MinVersion") &&

@@ -17,6 +17,6 @@ func TestTutorial(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	section := manual.Section(t, manual.Read(t, root, "tutorial.md"), "Find a record that a service can lose")
+	section := manual.Section(t, manual.Read(t, root, "start/tutorial.md"), "Find a record that a service can lose")
 	manual.StartShell(t, binary).Follow(manual.Steps(t, section)...)
 }

@@ -41,7 +41,7 @@ type node struct {
 type layout string
 
 const (
-	// As in docs/failover.md, one broker after the other joins the cluster of the first, and gets its id from it.
+	// As in docs/operate/failover.md, one broker after the other joins the cluster of the first, and gets its id from it.
 	joined layout = "joined"
 	// The brokers have Kafka's usual settings for a quorum, and start at the same time.
 	static layout = "static"

@@ -57,7 +57,7 @@ func TestDockerfile(t *testing.T) {
 
 	id := func() string { return docker(t, "", "inspect", "--format", "{{.Id}}", got) }
 	before := id()
-	for _, page := range []string{"README.md", "docs/image.md"} {
+	for _, page := range []string{"README.md", "docs/operate/image.md"} {
 		if err := os.WriteFile(filepath.Join(clone, page), []byte("changed"), 0o600); err != nil {
 			t.Fatal(err)
 		}

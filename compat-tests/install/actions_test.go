@@ -21,7 +21,7 @@ func TestActionsRecipe(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	text := manual.Section(t, manual.Read(t, root, "recipes.md"), "Run Weir in GitHub Actions")
+	text := manual.Section(t, manual.Read(t, root, "test/recipes.md"), "Run Weir in GitHub Actions")
 	var workflow struct {
 		Jobs map[string]struct {
 			Steps []struct{ Name, Run string }

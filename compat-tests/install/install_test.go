@@ -102,7 +102,7 @@ func TestArchive(t *testing.T) {
 	if got := run(t, dir, nil, binary, "version"); !strings.HasPrefix(got, "weir 1.2.3-test, ") {
 		t.Errorf("weir version printed %q", got)
 	}
-	if _, err := os.Stat(filepath.Join(filepath.Dir(binary), "docs", "image.md")); err != nil {
+	if _, err := os.Stat(filepath.Join(filepath.Dir(binary), "docs", "operate/image.md")); err != nil {
 		t.Errorf("the pages of the README are not in the archive: %v", err)
 	}
 	quickStart(t, dir, binary, "broker")
@@ -173,13 +173,13 @@ func TestGitAddress(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	page, err := os.ReadFile(filepath.Join(root, "docs", "install.md"))
+	page, err := os.ReadFile(filepath.Join(root, "docs", "start/install.md"))
 	if err != nil {
 		t.Fatal(err)
 	}
 	commands := regexp.MustCompile("(?ms)^```sh\n(git clone [^`]*make -C weir install\n)```$").FindStringSubmatch(string(page))
 	if commands == nil {
-		t.Fatal("docs/install.md does not say how to install from a git address")
+		t.Fatal("docs/start/install.md does not say how to install from a git address")
 	}
 	dir, prefix := t.TempDir(), t.TempDir()
 	env := append(compat.InsteadOfReadme(compat.Publish(t, root)), "PREFIX="+prefix)

@@ -47,7 +47,7 @@ func (c *cluster) leaveMaintenance(values string, ordinals ...int) {
 	c.start(ordinals...)
 }
 
-// TestMaintenance follows docs/kubernetes.md: it checks and backs up one pod at a time, restores the
+// TestMaintenance follows docs/operate/kubernetes.md: it checks and backs up one pod at a time, restores the
 // backups, and then recovers from the loss of two volumes.
 func TestMaintenance(t *testing.T) {
 	for name, values := range map[string]string{"seeds": "seedCount: 3\n", "secured": secured + "racks: [a, b, c]\n"} {

@@ -54,7 +54,7 @@ func (c *cluster) brokerOf(m kadm.Metadata, ordinal int) kadm.BrokerDetail {
 	return kadm.BrokerDetail{}
 }
 
-// TestScale grows the default cluster to three brokers and shrinks it as docs/kubernetes.md says,
+// TestScale grows the default cluster to three brokers and shrinks it as docs/operate/kubernetes.md says,
 // while a client writes. Pod 0 is the same process throughout.
 func TestScale(t *testing.T) {
 	c := newCluster(t, withBrokers(t, 1))

@@ -25,9 +25,9 @@ func TestFilterPages(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	pages, err := filepath.Glob(filepath.Join(root, "docs/filters/*.md"))
+	pages, err := filepath.Glob(filepath.Join(root, "docs/reference/filters/*.md"))
 	if err != nil || len(pages) < 7 {
-		t.Fatalf("found %d pages in docs/filters, want at least 7 (error: %v)", len(pages), err)
+		t.Fatalf("found %d pages in docs/reference/filters, want at least 7 (error: %v)", len(pages), err)
 	}
 	for _, page := range pages {
 		t.Run(strings.TrimSuffix(filepath.Base(page), ".md"), func(t *testing.T) {

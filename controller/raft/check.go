@@ -152,5 +152,5 @@ func (s *state) checkStable() error {
 // corruptError returns the error for damage that this node cannot repair.
 func corruptError(d *Damage) error {
 	return fmt.Errorf(`%w: %s. Nothing was changed. Run "weir cluster recover" with this node's configuration: it `+
-		`shows what would be lost without a backup (docs/backup.md)`, ErrCorrupt, d)
+		`shows what would be lost without a backup (docs/operate/backup.md)`, ErrCorrupt, d)
 }

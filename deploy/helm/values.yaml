@@ -1,5 +1,5 @@
 # The number of brokers. Raising it does not restart any pod. Before you lower it, remove the
-# brokers with the highest ordinals: see docs/kubernetes.md.
+# brokers with the highest ordinals: see docs/operate/kubernetes.md.
 # With two brokers, set offsets.topic.replication.factor, transaction.state.log.replication.factor and
 # share.coordinator.state.topic.replication.factor to 2 in config, for groups and transactions.
 replicaCount: 1
@@ -72,7 +72,7 @@ schemaRegistry:
   port: 8081 # of the bootstrap Service; 0 for none
 
 # true, or a list of pod numbers. From their next start, these pods keep their volumes but run no
-# broker: see docs/kubernetes.md.
+# broker: see docs/operate/kubernetes.md.
 maintenance: false
 
 # Overrides for the checks of helm upgrade: the revision that the error specifies, or true for always.

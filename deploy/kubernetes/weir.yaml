@@ -210,7 +210,7 @@ spec:
             # A pod that does not respond may have the cluster's data, so an empty pod 0 waits for it.
             - name: WEIR_CONTROLLER_QUORUM_BOOTSTRAP_REQUIRE_ALL
               value: "true"
-            # Metrics, health and the console: see docs/metrics.md.
+            # Metrics, health and the console: see docs/reference/metrics.md.
             - name: WEIR_HTTP_LISTENERS
               value: HTTP://0.0.0.0:8092
           # After a restart, the replicas of a broker first catch up with the others. Until then,

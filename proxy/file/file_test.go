@@ -130,30 +130,30 @@ func TestProblems(t *testing.T) {
 	}
 }
 
-// TestDocumented checks that docs/proxy.md explains every key of a configuration file, that every
+// TestDocumented checks that docs/operate/proxy.md explains every key of a configuration file, that every
 // filter has a page, and that all examples are valid.
 func TestDocumented(t *testing.T) {
-	doc := page(t, "proxy.md")
-	page(t, "switching.md")
+	doc := page(t, "operate/proxy.md")
+	page(t, "operate/switching.md")
 	for _, of := range []reflect.Type{reflect.TypeFor[document](), reflect.TypeFor[cluster](), reflect.TypeFor[listenerTLS](), reflect.TypeFor[upstreamTLS](), reflect.TypeFor[brokerAddress](), reflect.TypeFor[sasl](), reflect.TypeFor[user](), reflect.TypeFor[credentials]()} {
 		for _, key := range yamlKeys(of) {
 			if !strings.Contains(doc, "`"+key+"`") {
-				t.Errorf("docs/proxy.md does not explain %s", key)
+				t.Errorf("docs/operate/proxy.md does not explain %s", key)
 			}
 		}
 	}
-	routing := page(t, "routing.md")
+	routing := page(t, "operate/routing.md")
 	for _, key := range slices.Concat(yamlKeys(reflect.TypeFor[route]()), yamlKeys(reflect.TypeFor[renamedTopic]())) {
 		if !strings.Contains(routing, "`"+key+"`") {
-			t.Errorf("docs/routing.md does not explain %s", key)
+			t.Errorf("docs/operate/routing.md does not explain %s", key)
 		}
 	}
 	for name := range filterFactories {
-		if own := page(t, "filters/"+name+".md"); !strings.Contains(own, "```yaml\n- "+name) || !strings.Contains(own, "```console\n$ ") {
-			t.Errorf("docs/filters/%s.md has no runnable example", name)
+		if own := page(t, "reference/filters/"+name+".md"); !strings.Contains(own, "```yaml\n- "+name) || !strings.Contains(own, "```console\n$ ") {
+			t.Errorf("docs/reference/filters/%s.md has no runnable example", name)
 		}
-		if !strings.Contains(doc, "(filters/"+name+".md)") {
-			t.Errorf("docs/proxy.md has no link to the page of filter %s", name)
+		if !strings.Contains(doc, "/filters/"+name+".md)") {
+			t.Errorf("docs/operate/proxy.md has no link to the page of filter %s", name)
 		}
 	}
 }

@@ -10,7 +10,7 @@ import (
 // The page of each filter starts with a complete configuration file, or says where the lines of its
 // example go. It explains the files that they name.
 func TestFilterPages(t *testing.T) {
-	pages, err := filepath.Glob("../../docs/filters/*.md")
+	pages, err := filepath.Glob("../../docs/reference/filters/*.md")
 	if err != nil || len(pages) != len(filterFactories) {
 		t.Errorf("%d pages for %d filters, error %v", len(pages), len(filterFactories), err)
 	}

@@ -8,7 +8,7 @@
 // A program passes its filters in proxy.Cluster.Filters. To offer a filter in the YAML file of weir
 // proxy, add it to proxy/file/filters.go. Such a filter also needs:
 //
-//   - a page in docs/filters, with a link in docs/proxy.md. A test runs its example: a block of
+//   - a page in docs/reference/filters, with a link in docs/operate/proxy.md. A test runs its example: a block of
 //     yaml, and a block of console after it;
 //   - a line in refusingFilters of proxy/file/refusals_test.go, and its name in the list of
 //     filters that TestProblems expects;

@@ -2,6 +2,6 @@
 // files. A recording contains whole frames in both directions, with their time and connection. The
 // package does not decode frames, but recognizes those with credentials and leaves them out.
 //
-// Start reading at format.go, which implements docs/formats/recording.md. recorder.go keeps the
+// Start reading at format.go, which implements docs/reference/formats/recording.md. recorder.go keeps the
 // file off the path of requests.
 package recording

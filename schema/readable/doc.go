@@ -1,5 +1,5 @@
 // Package readable converts between the payloads of records and the JSON that a person would write:
-// decimals as numbers, times as text, and plain union values. docs/records.md specifies the form. A
+// decimals as numbers, times as text, and plain union values. docs/reference/records.md specifies the form. A
 // payload has no schema id and no message indexes.
 //
 // The invariants, for every payload p that is valid for its schema:

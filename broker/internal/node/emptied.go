@@ -149,7 +149,7 @@ func (e *emptied) recover() error {
 	}
 	e.marks.Set(nil)
 	e.log.Warn("recovered the cluster from the other nodes' metadata, because the voters have lost theirs. Changes that no "+
-		"other node had received are lost, even of ACLs (docs/lost-data.md)", "source", e.plan.Source, "emptied", e.plan.Automatic.Emptied,
+		"other node had received are lost, even of ACLs (docs/operate/lost-data.md)", "source", e.plan.Source, "emptied", e.plan.Automatic.Emptied,
 		"partitions_with_lost_replicas", e.plan.Automatic.Partitions, "given_up", e.plan.Lost)
 	return nil
 }

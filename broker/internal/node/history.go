@@ -82,7 +82,7 @@ func (cl *cluster) explainLostMetadata(err error) error {
 		return err
 	}
 	return remedy.With(fmt.Errorf("%w. This node has logs of cluster %s, but %s contains no metadata: stop the node and mount its disk, "+
-		`start the nodes that have the metadata, run "weir cluster recover" with all nodes (docs/backup.md), or empty this node's directories, `+
+		`start the nodes that have the metadata, run "weir cluster recover" with all nodes (docs/operate/backup.md), or empty this node's directories, `+
 		"which deletes its records", err, cl.clusterID, cl.storage.dirs.MetadataDir()),
 		remedy.Advice("If the metadata is on another volume, stop this node, and mount that again. If other nodes have it, start them, and read their logs."),
 		remedy.Advice("If emptied controllers have bootstrapped a cluster with another id, first give them new volumes and CLUSTER_ID="+

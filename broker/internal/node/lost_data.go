@@ -30,14 +30,14 @@ func (st *storage) setDataAside() error {
 				how = "with the data that it had set aside earlier"
 			}
 			st.log.Warn("this node has set its data aside, and joins its peers' cluster "+how+". "+
-				"Nothing was deleted: see docs/lost-data.md", "reason", d.Evidence, "path", path)
+				"Nothing was deleted: see docs/operate/lost-data.md", "reason", d.Evidence, "path", path)
 		}
 	}
 	if st.starts && err == nil {
 		var path string
 		if path, err = st.aside().Reunite(st.cfg.Now()); path != "" && err == nil {
 			st.log.Warn("a directory of an earlier cluster has returned, so this node has set its data aside, and has taken "+
-				"that cluster's data back. Nothing was deleted: see docs/lost-data.md", "path", path)
+				"that cluster's data back. Nothing was deleted: see docs/operate/lost-data.md", "path", path)
 		}
 	}
 	if err != nil && remedy.Of(err) == nil {

@@ -40,7 +40,7 @@ func (cl *cluster) reportLostData() {
 		cl.setAside.Store(measureSetAside(aside, nil, err))
 		return
 	}
-	cl.log.Warn("this node keeps data of an earlier cluster; to get it back or free its space, see docs/lost-data.md", "paths", paths)
+	cl.log.Warn("this node keeps data of an earlier cluster; to get it back or free its space, see docs/operate/lost-data.md", "paths", paths)
 	cl.setAside.Store(&setAsideData{paths: paths})
 	cl.tasks.start(func() {
 		const interval, roundsPerWalk = 5 * time.Second, 12 // a walk stats every file

@@ -146,7 +146,7 @@ func (cl *cluster) recoverAlone(ctx context.Context) (recovered bool, err error)
 	cl.marks.Set(nil)
 	cl.deletedEarlier = request.Self.Deleted
 	cl.log.Warn("recovered metadata that is older than the logs: configs, users and ACLs have their older values, and "+
-		"the logs of newer topics are kept as stray logs (docs/backup.md)", "topics", plan.Unknown, "retention_set_to_unlimited", plan.Retained)
+		"the logs of newer topics are kept as stray logs (docs/operate/backup.md)", "topics", plan.Unknown, "retention_set_to_unlimited", plan.Retained)
 	return true, nil
 }
 

@@ -80,7 +80,7 @@ func (cl *cluster) recoverAsSurvivor() error {
 	cl.calls.SetGeneration(cl.recovery.Generation)
 	cl.marks.Set(nil)
 	cl.log.Warn("recovered the cluster without the nodes that "+controller.LostDirsConfig+" gives up. Changes that no other node "+
-		"had received are lost, even of ACLs (docs/lost-data.md)", "source", plan.Source, "given_up", plan.Lost,
+		"had received are lost, even of ACLs (docs/operate/lost-data.md)", "source", plan.Source, "given_up", plan.Lost,
 		"partitions_with_lost_replicas", plan.Automatic.Partitions)
 	return nil
 }

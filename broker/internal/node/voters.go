@@ -57,7 +57,7 @@ func (c voterChange) refusal() error {
 		When: fmt.Sprintf("To keep all records, restore the services of nodes %v with their volumes", c.dropped)}}
 	orRecover := ""
 	if c.keepsVoter {
-		orRecover = `, or give them up with "weir cluster recover" on a remaining voter (docs/backup.md)`
+		orRecover = `, or give them up with "weir cluster recover" on a remaining voter (docs/operate/backup.md)`
 		remedies = append(remedies, remedy.Recover{When: fmt.Sprintf("To give up nodes %v and their records", c.dropped), Without: c.dropped})
 	}
 	return remedy.With(fmt.Errorf("%s is %s, but the stored voters are %s, and most of those must run: start nodes %v again%s, "+

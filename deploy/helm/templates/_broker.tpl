@@ -59,7 +59,7 @@
 # A pod that does not respond may have the cluster's data, so an empty pod 0 waits for it.
 - name: WEIR_CONTROLLER_QUORUM_BOOTSTRAP_REQUIRE_ALL
   value: "true"
-# Metrics, health and the console: see docs/metrics.md.
+# Metrics, health and the console: see docs/reference/metrics.md.
 - name: WEIR_HTTP_LISTENERS
   value: HTTP{{ if .Values.tls.http }}S{{ end }}://0.0.0.0:8092
 {{- end }}

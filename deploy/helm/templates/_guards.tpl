@@ -44,7 +44,7 @@ weir/brokers: {{ quote $brokers }}
     {{- with $unready }}
       {{- $advice := ternary "end maintenance mode in a separate upgrade" "wait for them" (hasKey $data "maintenance") }}
       {{- if lt (len .) (min $count $set.spec.replicas) }}
-        {{- $advice = print $advice "; if the upgrade is their fix, use updateStrategy.type=OnDelete (see docs/kubernetes.md)" }}
+        {{- $advice = print $advice "; if the upgrade is their fix, use updateStrategy.type=OnDelete (see docs/operate/kubernetes.md)" }}
       {{- end }}
       {{- fail (printf "this upgrade would restart brokers while pods are not ready (%s), which can stop the cluster: %s; to upgrade anyway, add --set allowUnready=%d (this revision), and then delete them" (join ", " .) $advice $release.Revision) }}
     {{- end }}

@@ -22,7 +22,7 @@ const acceptedForRandom = "compat-tests/differential/rules_random_test.go"
 // acceptedLists has the variable of each of these files.
 var acceptedLists = map[string]string{accepted: "known", acceptedForOld: "knownForOld", acceptedForRandom: "knownForRandom"}
 
-// acceptedProblems checks that docs/compatibility.md contains the sentence that each of these
+// acceptedProblems checks that docs/reference/compatibility.md contains the sentence that each of these
 // differences quotes. The differential test needs Kafka, so it would find a reworded page too late.
 func acceptedProblems(t *tree) []string {
 	var out []string

@@ -21,7 +21,7 @@ Clients since Kafka 0.8 work, with the oldest release or protocol in this table 
 | Node.js: KafkaJS | 2.2 | gzip |
 
 Programs that read Kafka's znodes do not work: the consumer groups of Kafka 0.8, and Kafka's tools with the
-option ` + "`--zookeeper`" + `. Weir's own tools [accept that option](image.md#setups-with-zookeeper).
+option ` + "`--zookeeper`" + `. Weir's own tools [accept that option](../operate/image.md#setups-with-zookeeper).
 As in Kafka 3 with ZooKeeper, clients can alter the advertised listeners of such a broker, but not the inter-broker one.
 
 Old clients cannot see everything that new clients write:

@@ -11,7 +11,7 @@ With these, it starts and warns:
 
 | Configuration | Effect in Weir |
 |---|---|
-| a trust store without trusted certificates, no key store, or a SASL mechanism without a login module, unless nodes need it | [it admits nobody](security.md#enable-tls) |
+| a trust store without trusted certificates, no key store, or a SASL mechanism without a login module, unless nodes need it | [it admits nobody](../operate/security.md#enable-tls) |
 | an unknown ´ssl.endpoint.identification.algorithm´, unless nodes use that listener | host names are verified |
 | an invalid value for a listener that does not exist | ignored |
 | a controller's address with ´NAME://´ or without a host | the name is skipped, and the host is ´localhost´ |
@@ -21,13 +21,13 @@ With these, it starts and warns:
 | with ´zookeeper.connect´: ´host.name´, ´port´ | ignored, as in Kafka 3 |
 | with ´zookeeper.connect´: ´advertised.host.name´, ´advertised.port´ | used if ´advertised.listeners´ is unset, and the only listener is ´PLAINTEXT´ on ´0.0.0.0´ |
 
-The [image](image.md) has defaults for both lists of listeners, so the last two rows do not apply to a file that is mounted there.
+The [image](../operate/image.md) has defaults for both lists of listeners, so the last two rows do not apply to a file that is mounted there.
 
 Weir fails to start with these, although Kafka accepts them:
 
 | Configuration | Kafka | Reason |
 |---|---|---|
-| [security configs that Weir cannot honor](security.md#security-configs-that-weir-cannot-honor), custom JAAS login modules | all | ignoring them could admit other users |
+| [security configs that Weir cannot honor](../operate/security.md#security-configs-that-weir-cannot-honor), custom JAAS login modules | all | ignoring them could admit other users |
 | OAUTHBEARER with a JWKS URL, but no validator class; adding that URL dynamically is rejected too | all | it would accept unsigned tokens |
 | a custom ´replica.selector.class´ or assignor | all | Weir loads no Java classes |
 | a key store without a usable key, a trust store with only unreadable certificates, or only TLS versions before 1.2 or cipher suites that Go lacks | all | the listener cannot work as configured |

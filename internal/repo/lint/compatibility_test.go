@@ -16,10 +16,10 @@ import (
 
 // rewrite makes TestCompatibility write the page instead of comparing it. Review the changes like
 // code.
-var rewrite = flag.Bool("rewrite", false, "write docs/compatibility.md instead of checking it")
+var rewrite = flag.Bool("rewrite", false, "write docs/reference/compatibility.md instead of checking it")
 
 const (
-	compatibilityPage = "docs/compatibility.md"
+	compatibilityPage = "docs/reference/compatibility.md"
 	nothingKnown      = "nothing known"
 )
 

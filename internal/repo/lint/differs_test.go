@@ -8,7 +8,7 @@ import (
 )
 
 // differsMark begins the part of a comment that says how Weir differs from Kafka.
-// docs/compatibility.md collects these parts.
+// docs/reference/compatibility.md collects these parts.
 const differsMark = "Differs from Kafka:"
 
 // label matches the labels in the comment of a handler. Each begins a line, so that readers find

@@ -13,7 +13,7 @@ import (
 	"weir/config"
 )
 
-const libraries = "docs/decisions/0001-libraries.md"
+const libraries = "docs/contributing/decisions/0001-libraries.md"
 
 var (
 	fence      = regexp.MustCompile("(?ms)^```.*?^```$")
@@ -79,7 +79,7 @@ func quoteProblems(t *tree) []string {
 // fullPath restores the prefix that the architecture page omits before the groups of the broker.
 func fullPath(t *tree, doc, p string) string {
 	const groups = "broker/internal/"
-	if first, _, nested := strings.Cut(p, "/"); doc == "docs/ARCHITECTURE.md" && nested && t.dirs[groups+first] {
+	if first, _, nested := strings.Cut(p, "/"); doc == "docs/contributing/ARCHITECTURE.md" && nested && t.dirs[groups+first] {
 		return groups + p
 	}
 	return p
@@ -110,7 +110,7 @@ func makeTargets(makefile string) map[string]bool {
 	return out
 }
 
-// decisionProblems checks that docs/decisions/0001-libraries.md has one line for each module that
+// decisionProblems checks that docs/contributing/decisions/0001-libraries.md has one line for each module that
 // the root module imports, and no others.
 func decisionProblems(t *tree) []string {
 	var out []string
@@ -134,13 +134,13 @@ func decisionProblems(t *tree) []string {
 	return out
 }
 
-// settingProblems checks that the settings in the table of docs/configuration.md exist.
+// settingProblems checks that the settings in the table of docs/reference/configuration.md exist.
 func settingProblems(t *tree) []string {
 	var out []string
-	for _, row := range regexp.MustCompile("(?m)^\\| (`.*?`) \\|").FindAllStringSubmatch(string(t.texts["docs/configuration.md"]), -1) {
+	for _, row := range regexp.MustCompile("(?m)^\\| (`.*?`) \\|").FindAllStringSubmatch(string(t.texts["docs/reference/configuration.md"]), -1) {
 		for _, m := range codeSpan.FindAllStringSubmatch(row[1], -1) {
 			if config.Lookup(config.BrokerScope, m[1]) == nil && config.Lookup(config.TopicScope, m[1]) == nil {
-				out = append(out, fmt.Sprintf("docs/configuration.md: there is no setting %s", m[1]))
+				out = append(out, fmt.Sprintf("docs/reference/configuration.md: there is no setting %s", m[1]))
 			}
 		}
 	}
@@ -209,7 +209,7 @@ func TestDocs(t *testing.T) {
 
 func TestDocsCanFail(t *testing.T) {
 	tr := tiny(t,
-		"docs/ARCHITECTURE.md", "# Architecture\n`request/api`, `request/gone`\n",
+		"docs/contributing/ARCHITECTURE.md", "# Architecture\n`request/api`, `request/gone`\n",
 		"broker/internal/request/api/a.go", "package api\n",
 		libraries, "| `example.com/a` | why |\n| `example.com/c` | nobody asks |\n| `example.com/b` |  |\n",
 		"go.mod", "module weir\nrequire (\nexample.com/a v1.0.0\nexample.com/b v1.0.0\nexample.com/c v1.0.0 // indirect\n)\n",
@@ -218,7 +218,7 @@ func TestDocsCanFail(t *testing.T) {
 		"deploy/a.png", "\x00",
 		"Makefile", ".PHONY: run\nGO := go\nrun test: bin\n\tgo run nothing: here\n",
 		"README.md", "`wal/a.go`, `a.go`, `wal/vfs/`, `wal/gone.go`, `gone.go`, `broker/internal/request/api/NN_name.go`, `server.properties`, `./data`,\n"+
-			"`make run`, `make it`, [a](docs/ARCHITECTURE.md#x), [b](docs/gone.md), [c](https://example.com/x), ![d](deploy/a.png)\n\n```\nmake test\nmake haste\ngo test -race ./wal/... && go run ./cmd/gone\n```\n",
+			"`make run`, `make it`, [a](docs/contributing/ARCHITECTURE.md#x), [b](docs/gone.md), [c](https://example.com/x), ![d](deploy/a.png)\n\n```\nmake test\nmake haste\ngo test -race ./wal/... && go run ./cmd/gone\n```\n",
 	)
 	wantProblem(t, quoteProblems(tr),
 		"it mentions gone.go,",
@@ -228,7 +228,7 @@ func TestDocsCanFail(t *testing.T) {
 		"the link to docs/gone.md is broken",
 		"there is no package ./cmd/gone",
 		"it mentions broker/internal/request/gone,")
-	wantProblem(t, settingProblems(tiny(t, "docs/configuration.md", "| `listeners`, `log.retention.hours` | x |\n| `flush.messages`, `no.such` | `y` |\n")),
+	wantProblem(t, settingProblems(tiny(t, "docs/reference/configuration.md", "| `listeners`, `log.retention.hours` | x |\n| `flush.messages`, `no.such` | `y` |\n")),
 		"there is no setting no.such")
 	wantProblem(t, placeProblems(tiny(t, "wal/a.go", "package wal\nfunc Open() {}\n", "docs/a.md",
 		"`Open` in `wal/a.go`, `wal.Open` in\n`a.go`, `Close` in `wal/a.go`, `Open` in `b.go`\n")),
@@ -269,7 +269,7 @@ func excerptProblems(t *tree, guide string) (out []string) {
 }
 
 func TestGuideShowsTests(t *testing.T) {
-	report(t, excerptProblems(repository(t), "docs/test-your-application.md"))
+	report(t, excerptProblems(repository(t), "docs/test/waits.md"))
 }
 
 func TestGuideShowsTestsCanFail(t *testing.T) {

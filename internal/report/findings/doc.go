@@ -6,7 +6,7 @@
 //
 // Start with Finding in finding.go and Rules in rules.go. facts.go describes the present state
 // without thresholds, and report.go combines the results of all brokers.
-// docs/troubleshooting.md describes the findings, and decision 0029 which broker evaluates each.
+// docs/test/troubleshooting.md describes the findings, and decision 0029 which broker evaluates each.
 //
 // # Facts
 //

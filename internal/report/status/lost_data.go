@@ -99,7 +99,7 @@ func LostDataFindings(s *Cluster, now time.Time) (all []findings.Finding) {
 		add(findings.AwaitedData, "", time.Time{}, "The cluster has no active controller, because voters have lost their data.",
 			"The queried broker reports that "+s.Waiting+".")
 	}
-	const getBack = "If the old directories still exist, see docs/lost-data.md to get the records back."
+	const getBack = "If the old directories still exist, see docs/operate/lost-data.md to get the records back."
 	const prevent = " To prevent this, keep all data directories on named volumes, without lost.data.policy=continue."
 	for i, what := range []string{"restarted empty", "continued from a shorter replica"} {
 		if note, latest := s.emptiedNote(i == 1, what); note != "" {
@@ -126,7 +126,7 @@ func LostDataFindings(s *Cluster, now time.Time) (all []findings.Finding) {
 		}
 		add(findings.SetAsideData, fmt.Sprint(id), time.Time{},
 			fmt.Sprintf("Node %d has %sset-aside cluster data in %s.", id, size, strings.Join(s.SetAside[id], ", ")),
-			"To get the data back, see docs/lost-data.md. If you need none of it, remove it to free its space.")
+			"To get the data back, see docs/operate/lost-data.md. If you need none of it, remove it to free its space.")
 	}
 	for _, id := range slices.Sorted(maps.Keys(s.VolumesAtRisk)) {
 		add(findings.ContinueOnVolumes, fmt.Sprint(id), time.Time{}, fmt.Sprintf("Node %d has lost.data.policy=continue, so the "+
@@ -148,7 +148,7 @@ func (s *Cluster) lostDataNotes() (notes []string) {
 	}
 	if len(notes) > 0 {
 		notes = append(notes, "That was done by lost.data.policy, its default, or lost.data.directories. To get the data back or "+
-			"free its space, see docs/lost-data.md.")
+			"free its space, see docs/operate/lost-data.md.")
 	}
 	return append(notes, risks...)
 }

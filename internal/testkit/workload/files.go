@@ -83,7 +83,7 @@ func segments(dir string) []string {
 }
 
 // ReadLog returns the batches in a partition's directory, or the first damage. It follows
-// docs/formats/segment.md. It can also fail because the broker is changing the files.
+// docs/reference/formats/segment.md. It can also fail because the broker is changing the files.
 func ReadLog(dir string) (batches []Batch, err error) {
 	files := segments(dir)
 	for i, file := range files {

@@ -55,7 +55,7 @@ func topicsWithText(t *testing.T, dir, text string) map[string]bool {
 }
 
 // hasRecordWith reports whether a data file of a log has a record with a text.
-// docs/formats/segment.md describes such files.
+// docs/reference/formats/segment.md describes such files.
 func hasRecordWith(t *testing.T, file []byte, text string) (found bool) {
 	t.Helper()
 	for len(file) > 0 {

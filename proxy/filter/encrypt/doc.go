@@ -2,7 +2,7 @@
 // them in Produce requests, and decrypts them in Fetch and ShareFetch responses.
 //
 // Start with Filter in encrypt.go, then produce.go and fetch.go. format.go has the format of an
-// encrypted value, which docs/formats/encryption.md describes. keyring.go keeps the data keys. It
+// encrypted value, which docs/reference/formats/encryption.md describes. keyring.go keeps the data keys. It
 // gets them from a keySource, for which each source_*.go has an implementation. The four key
 // services share service.go and login.go for authentication, timeouts and back-off.
 //

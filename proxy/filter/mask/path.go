@@ -16,7 +16,7 @@ type path struct {
 	action   action
 	message  string // see Rule.Message
 	// yields is set for JSONPath and JSON Pointer. A path with dots takes precedence over them, as
-	// docs/filters/mask.md promises: its action may hide more.
+	// docs/reference/filters/mask.md promises: its action may hide more.
 	yields bool
 	// Each response has its own copy of a path. It counts fields in matches, and adds them to total
 	// once for each partition, so that connections do not contend for each record.

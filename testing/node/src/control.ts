@@ -11,7 +11,7 @@ const reportAfter = 3_000;
 
 let hasShownHint = false;
 
-/** Calls the operations of the control API, which docs/control.md describes. */
+/** Calls the operations of the control API, which docs/reference/control.md describes. */
 export class Control {
   constructor(readonly url: string) {}
 

@@ -47,9 +47,9 @@ func (e *ReplacedError) Error() string {
 			describeAddresses(e.Servers, e.Nodes)
 	}
 	if len(e.Own) == 0 {
-		return text + " To join the other cluster, start this node on empty directories (docs/lost-data.md)"
+		return text + " To join the other cluster, start this node on empty directories (docs/operate/lost-data.md)"
 	}
-	return text + " To set this node's data aside and join the other cluster, set " + offline.GiveUp(e.Own) + " on this node (docs/lost-data.md)"
+	return text + " To set this node's data aside and join the other cluster, set " + offline.GiveUp(e.Own) + " on this node (docs/operate/lost-data.md)"
 }
 
 // Remedies implements remedy.Error.
@@ -112,9 +112,9 @@ func (e *LostQuorumError) Error() string {
 	}
 	runner, hasRunner := e.RunsOn()
 	if len(e.GiveUp) == 0 || !hasRunner {
-		return text + fmt.Sprintf(` Mount the voters' volumes again, or stop all nodes and run "weir cluster recover" on node %d (docs/backup.md)`, e.Survivor)
+		return text + fmt.Sprintf(` Mount the voters' volumes again, or stop all nodes and run "weir cluster recover" on node %d (docs/operate/backup.md)`, e.Survivor)
 	}
-	return text + fmt.Sprintf(" To continue with only the data of the other nodes, set %s on node %d (docs/lost-data.md)",
+	return text + fmt.Sprintf(" To continue with only the data of the other nodes, set %s on node %d (docs/operate/lost-data.md)",
 		offline.GiveUp(e.GiveUp), runner)
 }
 

@@ -208,7 +208,7 @@ func (w *Watch) awaitSilent(voters []int32, rounds int) {
 	}
 	if len(voters) > 0 && w.logged.IsNew(time.Now(), time.Minute, "silent") {
 		w.cfg.Log.Warn("there is no active controller, because voters do not respond: start them. If they are gone for good, give up "+
-			`the directories that a remaining controller logs (docs/lost-data.md), or run "weir cluster recover" (docs/backup.md)`, "voters", voters)
+			`the directories that a remaining controller logs (docs/operate/lost-data.md), or run "weir cluster recover" (docs/operate/backup.md)`, "voters", voters)
 	}
 	q := w.quorum.Load()
 	// Comparing the nodes makes each read its metadata, so one voter does that for all.

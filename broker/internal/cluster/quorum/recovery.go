@@ -105,7 +105,7 @@ const (
 	excludedPrefix = "the cluster was recovered without this node"
 	oldNode        = excludedPrefix + ", according to the node at %s. If that is a copy, stop it and " +
 		"start this node again. Otherwise start this node on empty directories with cluster.join, or recover the cluster " +
-		"again with it to use its records (docs/backup.md)"
+		"again with it to use its records (docs/operate/backup.md)"
 )
 
 // excludedError is the rejection of a node by a later generation that does not admit it.

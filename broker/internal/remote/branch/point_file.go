@@ -14,7 +14,7 @@ import (
 )
 
 // The file of a branch point begins with a line that has the version of the format and the CRC-32C
-// of the rest, which is JSON. docs/formats/branch.md describes it.
+// of the rest, which is JSON. docs/reference/formats/branch.md describes it.
 const pointHeader = "weir branch point, version 1, CRC-32C %08x\n"
 
 // PointFile is the name of the file in the data directory of a branch.

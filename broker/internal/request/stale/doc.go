@@ -5,7 +5,7 @@
 // connections. Start reading at Tracker.
 //
 // A test that creates its own clients, and closes them before the reset, needs none of this. That is what
-// docs/fixtures.md recommends first, because some cases cannot be decided. The rules below are guesses, and each
+// docs/test/fixtures.md recommends first, because some cases cannot be decided. The rules below are guesses, and each
 // new one has caused another wrong case. So add none: such a test needs a new broker or new clients.
 //
 // # Positions (positions.go)

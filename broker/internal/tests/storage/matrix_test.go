@@ -29,7 +29,7 @@ import (
 
 // matrixExceptions are the cells in which a single node may lose the end of its data without an
 // error, because it cannot tell them from a power failure or a restored backup. All other checks
-// apply to them. docs/testing.md lists them too.
+// apply to them. docs/contributing/testing.md lists them too.
 var matrixExceptions = []*regexp.Regexp{
 	// The tail was not synced.
 	regexp.MustCompile(`^single/kill/\w+ segment tail/`),

@@ -20,7 +20,7 @@ import (
 	"weir/broker"
 )
 
-// These are the stories of docs/backup.md.
+// These are the stories of docs/operate/backup.md.
 
 // forStartOrders runs a story for each order of three nodes.
 func forStartOrders(t *testing.T, o Options, story func(c *Cluster, order []int32)) {

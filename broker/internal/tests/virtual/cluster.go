@@ -98,7 +98,7 @@ func newCluster(r *record, o Options) *Cluster {
 	c.common = []string{
 		"offsets.topic.num.partitions=3", "transaction.state.log.num.partitions=3", "share.coordinator.state.topic.num.partitions=3",
 	}
-	if o.Nodes >= 3 { // as in docs/cluster.md
+	if o.Nodes >= 3 { // as in docs/operate/cluster.md
 		c.common = append(c.common, "default.replication.factor=3", "min.insync.replicas=2")
 	}
 	if o.Secure {

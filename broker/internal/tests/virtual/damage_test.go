@@ -22,7 +22,7 @@ import (
 	"weir/wal"
 )
 
-// This file has the procedures of docs/damage.md, on partition 0 of the topic t.
+// This file has the procedures of docs/operate/damage.md, on partition 0 of the topic t.
 
 // Positions in a batch.
 const (

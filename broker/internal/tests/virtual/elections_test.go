@@ -23,7 +23,7 @@ import (
 	"weir/wal/vfs"
 )
 
-// These are the stories of "When a node fails" and "Incomplete replicas" in docs/cluster.md.
+// These are the stories of "When a node fails" and "Incomplete replicas" in docs/operate/cluster.md.
 
 // awaitStarted is AwaitReady for nodes whose partitions may be offline.
 func (c *Cluster) awaitStarted(ids ...int32) {

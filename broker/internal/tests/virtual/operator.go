@@ -23,7 +23,7 @@ import (
 	"weir/internal/report/status"
 )
 
-// This file has the procedures of docs/cluster.md. They call the packages behind the commands.
+// This file has the procedures of docs/operate/cluster.md. They call the packages behind the commands.
 
 // operate runs a command, and ends the story if it fails.
 func (c *Cluster) operate(command string, run func(context.Context, *rebalance.Watcher) error) {

@@ -9,7 +9,7 @@ import (
 	"weir/broker"
 )
 
-// This file has the procedures of docs/backup.md.
+// This file has the procedures of docs/operate/backup.md.
 
 // Restore stops all nodes, and runs weir cluster recover --restore on one of them, with --standby on the others.
 // It starts none. Check forgets the records that were written before.

@@ -68,7 +68,7 @@ func TestDiskFaultsInTurn(t *testing.T) {
 	})
 }
 
-// The procedures of docs/cluster.md lose nothing under load.
+// The procedures of docs/operate/cluster.md lose nothing under load.
 func TestMaintenance(t *testing.T) {
 	Run(t, Options{}, func(c *Cluster) {
 		c.StartWorkload(workload.Config{Groups: true, Transactions: true})

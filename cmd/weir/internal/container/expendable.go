@@ -39,7 +39,7 @@ func expendable(mounts string, sources []config.Source) config.Source {
 	if len(withoutVolume) > 0 {
 		warning.Text = fmt.Sprintf("the data in %s is stored in the container's own files, and is lost when the container is "+
 			"recreated, for example after a change of its image or variables: mount a volume there, which the container's user "+
-			"must be able to write. For the records of an earlier image's anonymous volume, see docs/image.md", strings.Join(withoutVolume, " and "))
+			"must be able to write. For the records of an earlier image's anonymous volume, see docs/operate/image.md", strings.Join(withoutVolume, " and "))
 	}
 	if kubernetes {
 		return config.Source{}.WithWarning(warning)

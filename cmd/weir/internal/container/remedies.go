@@ -58,7 +58,7 @@ type Refusal struct {
 // Instructions returns the remedies as lines for a user of Docker Compose. Commands are indented.
 func (r Refusal) Instructions() string {
 	if kubernetes {
-		return r.listVariables() + "To empty or recover a pod's volume, see docs/kubernetes.md.\n"
+		return r.listVariables() + "To empty or recover a pod's volume, see docs/operate/kubernetes.md.\n"
 	}
 	mounts, _ := os.ReadFile(mountInfo) // without it, the data counts as the container's own
 	r.mounts = string(mounts)
@@ -66,10 +66,10 @@ func (r Refusal) Instructions() string {
 }
 
 func (r Refusal) forCompose() string {
-	text := "In Docker Compose (docs/troubleshooting.md):"
+	text := "In Docker Compose (docs/test/troubleshooting.md):"
 	if dir := r.privateDir(); dir != "" { // before the remedies, because setting a variable recreates the container
 		text += " " + dir + " is not on a volume, so any change of the service DELETES the records there. " +
-			`To keep them, first move the data to a volume: see "Recover in Compose" in docs/backup.md.`
+			`To keep them, first move the data to a volume: see "Recover in Compose" in docs/operate/backup.md.`
 	}
 	text += "\n"
 	for _, one := range r.Remedies {
@@ -104,7 +104,7 @@ func (r Refusal) translate(one remedy.Remedy) (sentence string, commands []strin
 			"including records that no other node has:", x.When, strings.Join(r.Dirs, " and ")), r.emptyCommands()
 	case remedy.Recover:
 		if r.privateDir() != "" {
-			return x.When + `, first move the data to a volume: see "Recover in Compose" in docs/backup.md.`, nil
+			return x.When + `, first move the data to a volume: see "Recover in Compose" in docs/operate/backup.md.`, nil
 		}
 		return r.recoverCommands(x)
 	case remedy.Run:
@@ -169,7 +169,7 @@ func (r Refusal) recoverCommands(x remedy.Recover) (sentence string, commands []
 	nodes = slices.DeleteFunc(nodes, func(n Node) bool { return slices.Contains(x.Without, n.ID) })
 	leader := slices.IndexFunc(nodes, func(n Node) bool { return n.IsController })
 	if leader < 0 {
-		return x.When + `, see "Recover in Compose" in docs/backup.md.`, nil
+		return x.When + `, see "Recover in Compose" in docs/operate/backup.md.`, nil
 	}
 	for _, id := range x.Without {
 		flags += fmt.Sprint(" --without ", id)
@@ -177,7 +177,7 @@ func (r Refusal) recoverCommands(x remedy.Recover) (sentence string, commands []
 	sentence = x.When + ", recover the cluster. The command shows what will be lost, and asks"
 	hasPreference := x.Prefer != nil || r.Settings.HasRole("broker") // a controller has no records that would favor its history
 	if len(x.Without) > 0 {
-		sentence += ". Partitions with no replica left stay offline, and min.insync.replicas may need lowering (docs/backup.md)"
+		sentence += ". Partitions with no replica left stay offline, and min.insync.replicas may need lowering (docs/operate/backup.md)"
 	} else if len(nodes) > 1 && hasPreference && preferred >= 0 {
 		flags += fmt.Sprint(" --prefer ", preferred)
 		sentence += fmt.Sprintf(". If the nodes have two histories, it shows the newest record of each. --prefer continues that of node %d, "+

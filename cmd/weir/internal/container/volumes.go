@@ -91,7 +91,7 @@ func withRedpandas(list func(string) ([]fs.DirEntry, error), writable func(strin
 		return !isOwn(e) && e.Name() != "lost+found" && !strings.HasPrefix(e.Name(), ".")
 	}) {
 		warning = fmt.Sprintf("Redpanda's files in %s are not read or changed, so its topics are missing here: to copy them, "+
-			"see docs/migration.md. Weir stores its data in %s", redpandaVolume, besideRedpanda)
+			"see docs/operate/migration.md. Weir stores its data in %s", redpandaVolume, besideRedpanda)
 	}
 	return besideRedpanda, warning
 }

@@ -1,4 +1,4 @@
-// Package testrun runs a command with a test broker, for weir run. docs/run.md is its manual.
+// Package testrun runs a command with a test broker, for weir run. docs/reference/run.md is its manual.
 //
 // A run has three processes besides the command, all of this program:
 //

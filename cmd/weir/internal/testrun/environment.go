@@ -8,7 +8,7 @@ import (
 	"weir/internal/text/variables"
 )
 
-// The variables that the command gets. docs/run.md says who reads them.
+// The variables that the command gets. docs/reference/run.md says who reads them.
 var (
 	bootstrapVariables = []string{
 		"KAFKA_BOOTSTRAP_SERVERS", "KAFKA_BOOTSTRAP_SERVER", "KAFKA_BOOTSTRAP", "KAFKA_BROKERS", "KAFKA_BROKER",

@@ -1,4 +1,4 @@
-"""Calls the operations of the control API, which docs/control.md describes."""
+"""Calls the operations of the control API, which docs/reference/control.md describes."""
 
 import dataclasses
 from collections.abc import Mapping

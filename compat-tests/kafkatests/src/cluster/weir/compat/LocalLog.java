@@ -12,7 +12,7 @@ import org.apache.kafka.common.Uuid;
 
 /**
  * Where the files of a partition begin in a log directory of Weir: the first offset, and that of
- * the second file. docs/formats/segment.md describes the files.
+ * the second file. docs/reference/formats/segment.md describes the files.
  */
 public record LocalLog(long start, long next) {
     /** The log in the first directory that has it. */

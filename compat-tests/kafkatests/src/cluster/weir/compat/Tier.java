@@ -37,7 +37,7 @@ import org.apache.kafka.server.log.remote.storage.RemoteLogSegmentMetadata;
 
 /**
  * The store of tiered storage. Kafka's tests ask the store inside each broker what it did. Here the
- * files in the folder of the store show that: docs/formats/object.md describes them.
+ * files in the folder of the store show that: docs/reference/formats/object.md describes them.
  */
 final class Tier {
     private static final long POLL_MS = 50;

@@ -10,7 +10,7 @@ import java.util.Base64;
 import java.util.List;
 import java.util.function.Function;
 
-/** Calls the operations of the control API, which docs/control.md describes. */
+/** Calls the operations of the control API, which docs/reference/control.md describes. */
 final class Control {
   static final Duration TIMEOUT = Duration.ofSeconds(30);
 
