@@ -28,8 +28,6 @@ func TestSummary(t *testing.T) {
 	b := brokertest.Start(t)
 	kafka := brokertest.Control(t, b)
 	kafka.Produce("orders", order("tea"), order("milk"), order("two\nlines\x1b[2J"))
-	// A summary does not wait for the coordinators, which load in the background.
-	testwait.Condition(t, "the summary is complete", func() bool { return !strings.Contains(wantSummary(t, kafka), "incomplete") })
 	wantSummary(t, kafka, "Clients: none", b.Addr(), "Groups: none\n", "Findings: none\n")
 
 	kafka.CreateTopic(brokertest.Topic{Name: "shipments"})
@@ -152,5 +150,18 @@ func TestSummaryNamesCommitsThatAreOneShort(t *testing.T) {
 				consumer.Close()
 			}
 		})
+	}
+}
+
+// The first use of a group loads all partitions of the offsets topic, but waits only for its own.
+func TestSummaryAwaitsCoordinators(t *testing.T) {
+	b := brokertest.Start(t, brokertest.Set("offsets.topic.num.partitions", "500"))
+	kafka := brokertest.Control(t, b)
+	kafka.Produce("orders", order("tea"))
+	receive(t, newConsumer(t, b.Addr(), kgo.ConsumeTopics("orders")), "tea")
+	kafka.Stop(brokertest.AllBrokers)
+	kafka.Start(brokertest.AllBrokers)
+	if text := wantSummary(t, kafka, "billing: "); strings.Contains(text, "may be missing") {
+		t.Errorf("the summary has a gap:\n%s", text)
 	}
 }

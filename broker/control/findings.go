@@ -29,6 +29,7 @@ type Findings struct {
 
 // Findings evaluates the rules of all running brokers.
 func (c *Control) Findings(ctx context.Context) (out Findings, err error) {
+	c.awaitCoordinators(ctx)
 	var report findings.Report
 	for range 2 { // the first pass makes the brokers exchange their facts
 		report, out.Gaps, err = c.report(ctx)
@@ -44,6 +45,25 @@ func (c *Control) Findings(ctx context.Context) (out Findings, err error) {
 		out.Text += "findings may be missing from " + gap + "\n"
 	}
 	return out, err
+}
+
+// loadTimeout keeps a coordinator that cannot load its groups from delaying a failed test.
+const loadTimeout = time.Second
+
+// awaitCoordinators waits until the brokers have loaded their groups. That takes milliseconds after a start and
+// after the first use of any group, so a short test would otherwise end with a gap.
+func (c *Control) awaitCoordinators(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, loadTimeout)
+	defer cancel()
+	// The evaluation reports what is still loading or stopped.
+	_ = eachRunning(ctx, c, func(ctx context.Context, s *api.Server) error {
+		for _, p := range s.Groups.Partitions() {
+			if err := s.Groups.Wait(ctx, p); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
 }
 
 func (c *Control) report(ctx context.Context) (_ findings.Report, gaps []string, err error) {

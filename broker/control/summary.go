@@ -39,7 +39,7 @@ const (
 
 // Summary returns the clients, the topics with their newest records, the groups with their lag, and the
 // findings. Each section begins with what was active last, because a shared broker also has earlier tests.
-// It waits for nothing: the text says which part is missing, and why.
+// It waits only briefly, for coordinators that load. The text says which part is missing, and why.
 func (c *Control) Summary(ctx context.Context) (Summary, error) {
 	s, _ := c.summarize(ctx)
 	return s, nil
@@ -47,7 +47,7 @@ func (c *Control) Summary(ctx context.Context) (Summary, error) {
 
 // summarize also returns all findings and facts, of which the summary has the first.
 func (c *Control) summarize(ctx context.Context) (Summary, []Finding) {
-	// The findings come first, because the time may not suffice for all topics.
+	// The findings come first, because they await the coordinators, and the time may not suffice for all topics.
 	findings, all := c.summarizeFindings(ctx)
 	topics, groups := section{title: "Topics, with their newest records"}, section{title: "Groups"}
 	if v, err := newView(ctx, c); err == nil {
