@@ -26,8 +26,9 @@ RUN go build -trimpath -ldflags "-s -w -X main.commit=$(cat /commit)" -o /weir .
 FROM ${DEBIAN_IMAGE}
 # Health checks and scripts call these programs. As in Confluent's images, nc is Nmap's, which exits when
 # its input and the connection have ended. GNU awk has the functions of both mawk and busybox's awk.
+# The netstat of Debian's busybox lacks -p.
 RUN apt-get update && DEBIAN_FRONTEND=noninteractive apt-get install --yes --no-install-recommends \
-      busybox-static ca-certificates curl gawk ncat openssl procps wget && \
+      busybox-static ca-certificates curl gawk ncat net-tools openssl procps wget && \
     apt-get clean && rm -rf /var/lib/apt/lists/* /var/cache/debconf/*-old /var/lib/dpkg/*-old
 COPY --from=build /weir /weir
 COPY deploy/image /tmp/image

@@ -29,6 +29,7 @@ func TestPrograms(t *testing.T) {
 		`timeout 20 nc -z localhost 9092 && ! nc -z localhost 9 && timeout 20 nc localhost 9092 </dev/null`,
 		`printf '#!/usr/bin/env sh\nnc -z localhost 9092\n' >/tmp/check && chmod +x /tmp/check && /tmp/check`,
 		`nohup pgrep weir && getent hosts localhost && openssl rand -hex 1 && netstat -ltn | grep :9092`,
+		`netstat -tlnp | grep -E ':9092 .* [0-9]+/'`,
 		`test "$(echo -n a; echo -e 'b\tc'; echo 'd\ne')" = "$(printf 'ab\tc\nd\ne')"`,
 		`test "$(id -u):$HOME" = 1000:/tmp && touch /home/appuser/file`,
 	} {
