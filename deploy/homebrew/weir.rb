@@ -35,10 +35,6 @@ class Weir < Formula
     generate_completions_from_executable(bin/"weir", "completion")
   end
 
-  def post_install
-    (var/"weir").mkpath
-  end
-
   service do
     run [opt_bin/"weir", "broker", etc/"weir/server.properties"]
     # Restarts after any failure, like the systemd unit. In launchd.plist(5), Crashed covers only signals.
