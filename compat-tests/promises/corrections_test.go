@@ -15,10 +15,10 @@ func TestMain(m *testing.M) { compat.Main(m) }
 const release = "994f6ac"
 
 // corrections has the differences that correct a wrong result of the release, as a failure names them.
-// Each value quotes at least three words of the entry in docs/operate/upgrading.md.
+// Each value quotes at least three words of the entry in CHANGELOG.md.
 var corrections = map[string]string{
 	`TestTranscripts/control: http POST $CONTROL_URL/groups/wait '{"group": "billing", "until": "caught_up", "members": 1}': ` +
-		`output[0].hint`: "no longer recommends quick configs to these clients",
+		`output[0].hint`: "does not recommend quick configs to these clients",
 	`TestTranscripts/commands: weir topics #2: lines[2]`: "The table calls that column `OFFSETS`",
 }
 
@@ -30,7 +30,7 @@ func check(t *testing.T, found differences) {
 	prefix := t.Name() + ": "
 	for _, place := range slices.Sorted(maps.Keys(found)) {
 		if corrections[prefix+place] == "" {
-			t.Errorf("%s differs from %s:\n%s\nIf the release was wrong, describe the change under %q in docs/operate/upgrading.md, "+
+			t.Errorf("%s differs from %s:\n%s\nIf the release was wrong, describe the change under %q in CHANGELOG.md, "+
 				"and add this to corrections_test.go:\n%#q: \"words of the entry\",", place, release, found[place], heading, prefix+place)
 		}
 	}
@@ -42,12 +42,12 @@ func check(t *testing.T, found differences) {
 }
 
 func TestCorrectionsHaveUpgradeNotes(t *testing.T) {
-	_, notes, _ := strings.Cut(readFile(t, "../../docs/operate/upgrading.md"), "\n"+heading+"\n")
+	_, notes, _ := strings.Cut(readFile(t, "../../CHANGELOG.md"), "\n"+heading+"\n")
 	notes, _, _ = strings.Cut(notes, "\n## ")
 	notes = strings.Join(strings.Fields(notes), " ")
 	for key, quote := range corrections {
 		if len(strings.Fields(quote)) < 3 || !strings.Contains(notes, quote) {
-			t.Errorf("%s: docs/operate/upgrading.md has no section %q with the words %q", key, heading, quote)
+			t.Errorf("%s: CHANGELOG.md has no section %q with the words %q", key, heading, quote)
 		}
 	}
 }

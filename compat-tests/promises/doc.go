@@ -5,7 +5,7 @@
 // compares exit codes, HTTP statuses and standard output.
 //
 // A difference is a bug, unless the release's result was wrong. In that case, describe the change in
-// docs/operate/upgrading.md, and add it to corrections_test.go.
+// CHANGELOG.md, and add it to corrections_test.go.
 //
 // # Scripts
 //
