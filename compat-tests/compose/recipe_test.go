@@ -28,7 +28,7 @@ func TestRecipe(t *testing.T) {
 	p.must(err)
 	binary, err := compat.Binary()
 	p.must(err)
-	text := manual.Section(t, manual.Read(t, root, "test/recipes.md"), "Run broker, registry and console in Docker")
+	text := manual.Section(t, manual.Read(t, root, "operate/single-broker.md"), "Run broker, registry and console in Docker")
 	file, err := os.ReadFile(example(t, name))
 	p.must(err)
 	if shown := manual.Blocks(text, "yaml"); len(shown) != 1 || shown[0] != string(file) {
@@ -78,7 +78,7 @@ func TestHostRecipe(t *testing.T) {
 	text := strings.NewReplacer(
 		"\\\n", "", "inspect bridge", "inspect "+network, "docker run", "docker run --network "+network,
 		":host-gateway weir ", ":$gateway "+testImage+" ", ":9094", ":"+freePort(),
-	).Replace(manual.Section(t, manual.Read(t, root, "test/recipes.md"), "Connect from a container to a broker on the host"))
+	).Replace(manual.Section(t, manual.Read(t, root, "operate/single-broker.md"), "Connect from a container to a broker on the host"))
 	if strings.Contains(manual.Blocks(text, "sh")[0], "bridge") {
 		t.Fatal("the recipe's broker would listen on Docker's default network")
 	}

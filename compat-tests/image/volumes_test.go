@@ -10,7 +10,7 @@ import (
 	"github.com/testcontainers/testcontainers-go/wait"
 )
 
-// A user that the image does not know can store data in a new volume at each path of docs/operate/image.md.
+// A user that the image does not know can store data in a new volume at each path of docs/reference/image.md.
 func TestVolumePaths(t *testing.T) {
 	name := image(t)
 	for _, path := range []string{

@@ -46,7 +46,7 @@ func newCertificate(t testing.TB, names ...string) (pool *x509.CertPool, certifi
 	return pool, certificate, string(pem.EncodeToMemory(&pem.Block{Type: "EC PRIVATE KEY", Bytes: keyDER}))
 }
 
-// podNames are the names that docs/operate/kubernetes.md requires in a certificate.
+// podNames are the names that docs/reference/helm.md requires in a certificate.
 var podNames = []string{"events-weir", "*.events-weir-headless.shop.svc", "*.events-weir-headless.shop.svc.cluster.local"}
 
 // withTLS makes a client use TLS.

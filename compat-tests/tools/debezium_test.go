@@ -38,7 +38,7 @@ func TestDebeziumRecipe(t *testing.T) {
 		`"5432"`, `"`+databasePort+`"`,
 		"127.0.0.1:8083", compat.FreeAddress(t),
 		"connect-distributed.sh", `"$KAFKA_SCRIPT" connect`,
-	).Replace(manual.Section(t, manual.Read(t, root, "test/recipes.md"), "Run Kafka Connect or Debezium"))
+	).Replace(manual.Section(t, manual.Read(t, root, "operate/single-broker.md"), "Run Kafka Connect or Debezium"))
 	shell, steps := manual.StartAtDefaults(t, binary, brokerPort, text, "KAFKA_SCRIPT="+script)
 	mustRun(t, exec.Command(script, "jars", "4.4.0"))
 	mustRun(t, exec.Command("mvn", "-q", "-B", "-f", "testdata/debezium/pom.xml", "dependency:copy-dependencies",

@@ -130,29 +130,31 @@ func TestProblems(t *testing.T) {
 	}
 }
 
-// TestDocumented checks that docs/operate/proxy.md explains every key of a configuration file, that every
+// TestDocumented checks that docs/reference/proxy.md explains every key of a configuration file, that every
 // filter has a page, and that all examples are valid.
 func TestDocumented(t *testing.T) {
-	doc := page(t, "operate/proxy.md")
+	guide, doc := page(t, "operate/proxy.md"), page(t, "reference/proxy.md")
 	page(t, "operate/switching.md")
+	page(t, "operate/routing.md")
 	for _, of := range []reflect.Type{reflect.TypeFor[document](), reflect.TypeFor[cluster](), reflect.TypeFor[listenerTLS](), reflect.TypeFor[upstreamTLS](), reflect.TypeFor[brokerAddress](), reflect.TypeFor[sasl](), reflect.TypeFor[user](), reflect.TypeFor[credentials]()} {
 		for _, key := range yamlKeys(of) {
 			if !strings.Contains(doc, "`"+key+"`") {
-				t.Errorf("docs/operate/proxy.md does not explain %s", key)
+				t.Errorf("docs/reference/proxy.md does not explain %s", key)
 			}
 		}
 	}
-	routing := page(t, "operate/routing.md")
+	_, routing, _ := strings.Cut(doc, "\n## Routes\n")
+	routing, _, _ = strings.Cut(routing, "\n## ")
 	for _, key := range slices.Concat(yamlKeys(reflect.TypeFor[route]()), yamlKeys(reflect.TypeFor[renamedTopic]())) {
 		if !strings.Contains(routing, "`"+key+"`") {
-			t.Errorf("docs/operate/routing.md does not explain %s", key)
+			t.Errorf("docs/reference/proxy.md does not explain the route key %s", key)
 		}
 	}
 	for name := range filterFactories {
 		if own := page(t, "reference/filters/"+name+".md"); !strings.Contains(own, "```yaml\n- "+name) || !strings.Contains(own, "```console\n$ ") {
 			t.Errorf("docs/reference/filters/%s.md has no runnable example", name)
 		}
-		if !strings.Contains(doc, "/filters/"+name+".md)") {
+		if !strings.Contains(guide, "/filters/"+name+".md)") {
 			t.Errorf("docs/operate/proxy.md has no link to the page of filter %s", name)
 		}
 	}

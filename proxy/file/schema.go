@@ -2,7 +2,7 @@ package file
 
 import "time"
 
-// document is a configuration file. The tags hold the YAML keys; a test checks that docs/operate/proxy.md
+// document is a configuration file. The tags hold the YAML keys; a test checks that docs/reference/proxy.md
 // explains them. A key with the tag security:"true" must not be left without a value.
 type document struct {
 	Clusters []cluster `yaml:"clusters"`

@@ -1,5 +1,5 @@
 // Package audit writes the audit trail: one log line for each administrative change, denial and
-// failed authentication. docs/operate/audit.md describes the lines. Start with Log.
+// failed authentication. docs/reference/audit.md describes the lines. Start with Log.
 //
 // The trail has these limits:
 //

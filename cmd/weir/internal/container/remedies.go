@@ -66,7 +66,7 @@ func (r Refusal) Instructions() string {
 }
 
 func (r Refusal) forCompose() string {
-	text := "In Docker Compose (docs/test/troubleshooting.md):"
+	text := "In Docker Compose (docs/operate/troubleshooting.md):"
 	if dir := r.privateDir(); dir != "" { // before the remedies, because setting a variable recreates the container
 		text += " " + dir + " is not on a volume, so any change of the service DELETES the records there. " +
 			`To keep them, first move the data to a volume: see "Recover in Compose" in docs/operate/backup.md.`

@@ -15,7 +15,7 @@ func TestRemediesFitTheMount(t *testing.T) {
 		"anonymous": {"/docker/volumes/" + id + "/_data /v/data", "-v " + id + ":/v/data kafka\n", "volume rm"},
 		"parent":    {"/docker/volumes/app_kafka/_data /v", find, "volume rm"},
 		"bind":      {"/srv/app/data /v/data", find, "volume rm"},
-		"none":      {"/docker/volumes/other/_data /v/dat", "troubleshooting.md): /v/data is not on a volume", "compose run"},
+		"none":      {"/docker/volumes/other/_data /v/dat", "docs/operate/troubleshooting.md): /v/data is not on a volume", "compose run"},
 	} {
 		text := Refusal{
 			Remedies: []remedy.Remedy{remedy.Recover{}, remedy.StartEmpty}, Dirs: []string{"/v/data"}, Self: Node{1, "kafka", true},
