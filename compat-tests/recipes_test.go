@@ -10,7 +10,7 @@ import (
 	"weir/compat-tests/internal/manual"
 )
 
-// recipe is a section of docs/test/recipes.md, with a shell for it.
+// recipe is a section of the manual, with a shell for it.
 type recipe struct {
 	*manual.Shell
 	t     *testing.T
@@ -29,12 +29,12 @@ func (r recipe) follow() {
 
 func (r recipe) startBroker() { r.Run(manual.InBackground(r.t, "weir broker", r.port)) }
 
-// otherRecipes need more than a broker, so other packages test them.
-var otherRecipes = []string{
-	"Connect from a container to a broker on the host", // TestHostRecipe in compose
-	"Run broker, registry and console in Docker",       // TestRecipe in compose
-	"Run Kafka Connect or Debezium",                    // TestDebeziumRecipe in tools
-	"Run Weir in GitHub Actions",                       // TestActionsRecipe in install
+// otherRecipes has the pages of the recipes that are not in docs/test/recipes.md. Those that need more than a
+// broker are tested in the packages compose, tools and install.
+var otherRecipes = map[string]string{
+	"Read Avro records":            "test/schemas.md",
+	"Connect from another machine": "operate/single-broker.md",
+	"Copy or move a broker's data": "operate/single-broker.md",
 }
 
 // afterRecipes checks what a recipe's text promises beyond the output that it shows. Each function runs
@@ -99,24 +99,25 @@ $consumer --max-messages 1`)
 
 func TestRecipes(t *testing.T) {
 	page, binary := readPage(t, "test/recipes.md", "curl", "python3")
-	var headings []string
+	recipes := map[string]string{}
 	for _, m := range regexp.MustCompile(`(?m)^## (.*)`).FindAllStringSubmatch(page, -1) {
-		headings = append(headings, m[1])
+		recipes[m[1]] = manual.Section(t, page, m[1])
 	}
-	for _, heading := range slices.AppendSeq(slices.Clone(otherRecipes), maps.Keys(afterRecipes)) {
-		if !slices.Contains(headings, heading) {
-			t.Errorf("the page has no recipe %q", heading)
+	for heading, name := range otherRecipes {
+		other, _ := readPage(t, name)
+		recipes[heading] = manual.Section(t, other, heading)
+	}
+	for heading := range afterRecipes {
+		if recipes[heading] == "" {
+			t.Errorf("the manual has no recipe %q", heading)
 		}
 	}
-	for _, heading := range headings {
-		if slices.Contains(otherRecipes, heading) {
-			continue
-		}
+	for _, heading := range slices.Sorted(maps.Keys(recipes)) {
 		t.Run(heading, func(t *testing.T) {
 			port := freePort(t)
 			// Tests listen only on loopback, and on free ports.
 			text := strings.NewReplacer("0.0.0.0:9092", "127.0.0.1:"+port, "192.168.1.20:9092", "localhost:"+port,
-				"nohup weir broker", "nohup weir broker --port "+port).Replace(manual.Section(t, page, heading))
+				"nohup weir broker", "nohup weir broker --port "+port).Replace(recipes[heading])
 			r := recipe{t: t, text: text, port: port}
 			r.Shell, r.steps = manual.StartAtDefaults(t, binary, port, text)
 			r.follow()

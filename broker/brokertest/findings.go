@@ -14,7 +14,7 @@ import (
 	"weir/broker/control"
 )
 
-// Finding is a mistake of a client that the brokers have seen. See docs/test/troubleshooting.md.
+// Finding is a mistake of a client that the brokers have seen. See docs/reference/findings.md.
 type Finding = control.Finding
 
 // summaryTimeout limits how long the summary of a failed test delays its end.

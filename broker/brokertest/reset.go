@@ -8,8 +8,8 @@ import (
 )
 
 // Fixtures creates the topics, group configs, users, access control entries and records in the
-// directory dir when a broker starts. docs/test/fixtures.md describes the files. A mistake in a file
-// fails the test.
+// directory dir when a broker starts. docs/reference/fixtures.md describes the files. A mistake in a
+// file fails the test.
 func Fixtures(dir string) Option { return Set("fixtures", dir) }
 
 // Reset resets a broker to the state after its start, so that many tests can share one broker. It

@@ -13,7 +13,7 @@ import (
 	"weir/internal/report/findings"
 )
 
-// Finding is a mistake of a client that the brokers have seen. See docs/test/troubleshooting.md.
+// Finding is a mistake of a client that the brokers have seen. See docs/reference/findings.md.
 type Finding = findings.Finding
 
 // Findings are the findings of all running brokers.

@@ -13,6 +13,14 @@
 //	confirming   The same reader gets the same records again. The output must be written again in time, and then
 //	             stay silent for as long as the two writes were apart, which a periodic producer does not.
 //
+// Two topics are a pair if, in the undisturbed run, one gets its first record within 10 s of a delivery from the other.
+// The latest eight inputs count. A pair's window is twice that lag plus 1.5 s. Random topic names take one more run, and
+// are then recognized by their other words and their order. Tests cannot see a held output, also through the control API.
+//
+// One run holds the outputs of all pairs, and each rejection takes a run of its own. A pair gets a second try if its test
+// ends too early; a rejected output then has only a window for its retry, instead of 6.5 s. A cluster is checked like one
+// broker.
+//
 // Invariants:
 //
 //  1. The order of commit and output is observed, never inferred. An output in a transaction counts as stored when the

@@ -233,7 +233,7 @@ func TestProgressLimit(t *testing.T) {
 	b.hasOnce("orders", n)
 }
 
-// docs/test/dead-letters.md states these capacities.
+// The package comment and docs/reference/commands.md state these capacities.
 func TestProgressCapacity(t *testing.T) {
 	random := rand.New(rand.NewPCG(testseed.Get(t), 0))
 	for _, c := range []struct{ selected, oneIn int }{{300_000, 2}, {70_000, 100}, {40_000, 10_000}} {

@@ -7,7 +7,7 @@
 //
 // # Clients that need a restart
 //
-// docs/test/fixtures.md tells users to restart their clients after certain tests. These are the symptoms, whose
+// docs/reference/fixtures.md tells users to restart their clients after certain tests. These are the symptoms, whose
 // causes are in exceptions_test.go:
 //
 //   - Any producer sends to partitions that do not exist, or only to the first, after a test gave a topic

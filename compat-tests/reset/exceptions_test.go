@@ -72,7 +72,7 @@ var exceptions = []exception{
 	{`kcat`, `(\w+) has exited`, "$1", "it exits after a consumer error, such as a missing topic (consume_cb in kcat.c)"},
 }
 
-// resetsAllMembers reports whether docs/test/fixtures.md tells this client's users to reset with members=all.
+// resetsAllMembers reports whether docs/reference/fixtures.md tells this client's users to reset with members=all.
 // kafka-go keeps its old position. kcat's librdkafka, before 2.1, commits only above its last commit.
 func (s *suite) resetsAllMembers() bool {
 	return s.client.Name == "kafka-go" || s.client.Name == "kcat"

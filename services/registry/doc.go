@@ -6,7 +6,7 @@
 //
 // # Minor differences from Confluent's registry
 //
-// docs/operate/schema-registry.md has the differences that can affect a migration. These are the others.
+// docs/reference/schema-registry.md has the differences that can affect a migration. These are the others.
 //
 // A registration returns version and guid only to clients that send the header
 // Confluent-Accept-Unknown-Properties. It returns the schema only if it has metadata or rules. If such a

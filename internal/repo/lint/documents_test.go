@@ -147,6 +147,36 @@ func settingProblems(t *tree) []string {
 	return out
 }
 
+var (
+	findingName  = regexp.MustCompile(`(?m)^\t[A-Z]\w* +Name = "(.*)"$`)
+	findingEntry = regexp.MustCompile("(?m)^### (.*)$|`([a-z]+(?:-[a-z]+)+)`")
+)
+
+// findingProblems checks that the reference has all findings and facts, and no others. It has each as a heading
+// or a code span.
+func findingProblems(t *tree) (out []string) {
+	const page = "docs/reference/findings.md"
+	var defined, listed []string
+	for _, f := range t.files {
+		if f.dir() == "internal/report/findings" {
+			for _, m := range findingName.FindAllSubmatch(f.src, -1) {
+				defined = append(defined, string(m[1]))
+			}
+		}
+	}
+	for _, m := range findingEntry.FindAllStringSubmatch(string(t.texts[page]), -1) {
+		listed = append(listed, m[1]+m[2])
+	}
+	for _, name := range slices.Concat(defined, listed) {
+		if !slices.Contains(listed, name) {
+			out = append(out, fmt.Sprintf("%s: it lacks the finding %s", page, name))
+		} else if !slices.Contains(defined, name) {
+			out = append(out, fmt.Sprintf("%s: there is no finding %s", page, name))
+		}
+	}
+	return out
+}
+
 // namedPlace matches a name and its file, such as "`Start` in `broker/broker.go`".
 var namedPlace = regexp.MustCompile("`(?:\\w+\\.)?(\\w+)`\\s+in\\s+`([\\w/.-]+\\.go)`")
 
@@ -201,6 +231,7 @@ func anchorProblems(t *tree) (out []string) {
 func TestDocs(t *testing.T) {
 	tr := repository(t)
 	report(t, settingProblems(tr))
+	report(t, findingProblems(tr))
 	report(t, quoteProblems(tr))
 	report(t, anchorProblems(tr))
 	report(t, decisionProblems(tr))
@@ -230,6 +261,10 @@ func TestDocsCanFail(t *testing.T) {
 		"it mentions broker/internal/request/gone,")
 	wantProblem(t, settingProblems(tiny(t, "docs/reference/configuration.md", "| `listeners`, `log.retention.hours` | x |\n| `flush.messages`, `no.such` | `y` |\n")),
 		"there is no setting no.such")
+	wantProblem(t, findingProblems(tiny(t, "docs/reference/findings.md", "### old-one\n| `a-fact` | see `weir doctor` |\n",
+		"internal/report/findings/a.go", "package findings\nconst (\n\tA Name = \"a-fact\"\n\tB Name = \"new-one\"\n)\n")),
+		"it lacks the finding new-one",
+		"there is no finding old-one")
 	wantProblem(t, placeProblems(tiny(t, "wal/a.go", "package wal\nfunc Open() {}\n", "docs/a.md",
 		"`Open` in `wal/a.go`, `wal.Open` in\n`a.go`, `Close` in `wal/a.go`, `Open` in `b.go`\n")),
 		"there is no Close in wal/a.go",
@@ -269,7 +304,9 @@ func excerptProblems(t *tree, guide string) (out []string) {
 }
 
 func TestGuideShowsTests(t *testing.T) {
-	report(t, excerptProblems(repository(t), "docs/test/waits.md"))
+	for _, guide := range []string{"docs/start/first-test.md", "docs/test/waits.md", "docs/test/faults.md"} {
+		report(t, excerptProblems(repository(t), guide))
+	}
 }
 
 func TestGuideShowsTestsCanFail(t *testing.T) {

@@ -27,7 +27,7 @@ func (o Outcome) ExitCode() int {
 	return map[Outcome]int{Reported: 3, NothingChecked: 4, SuiteFailed: 5, Incomplete: 6, Unconfirmed: 7}[o]
 }
 
-// Report is the result of an exploration. docs/test/explore.md describes its JSON.
+// Report is the result of an exploration. docs/reference/commands.md describes its JSON.
 type Report struct {
 	Outcome   Outcome            `json:"outcome"`
 	Stopped   string             `json:"stopped,omitempty"` // why the exploration did not finish
