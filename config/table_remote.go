@@ -3,7 +3,7 @@ package config
 // Reasons why Weir does not need a setting of tiered storage.
 const (
 	noReadQueue     = "a read that has to wait takes no thread"
-	indexesInMemory = "indexes are in memory, see fetch.indexes.cache.size in docs/operate/tiered-storage.md"
+	indexesInMemory = "indexes are in memory, see fetch.indexes.cache.size in docs/reference/tiered-storage.md"
 	evenCopies      = "the limits of tiered storage apply to every moment, not to an average"
 	fixedBackoff    = "tiered storage retries at its next task"
 	onlyBucket      = "the bucket is the only list of the segments in tiered storage"
