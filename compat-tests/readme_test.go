@@ -11,7 +11,7 @@ import (
 	"weir/compat-tests/internal/manual"
 )
 
-// The tests in docs/stack/go.md pass in a new module, after each of the two ways to add Weir to it.
+// The manual's tests with brokertest pass in a new module, after each of the two ways to add Weir to it.
 func TestReadmeLibrary(t *testing.T) {
 	long(t)
 	if _, err := exec.LookPath("git"); err != nil {
@@ -21,13 +21,10 @@ func TestReadmeLibrary(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	text, err := os.ReadFile(filepath.Join(root, "docs", "stack/go.md"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	programs, ways := fenced(string(text), "go", "package "), fenced(string(text), "sh", "-replace=weir=")
+	text := manual.Read(t, root, "reference/brokertest.md") + manual.Read(t, root, "stack/go.md")
+	programs, ways := fenced(text, "go", `"weir/broker/brokertest"`), fenced(text, "sh", "-replace=weir=")
 	if len(programs) != 2 || len(ways) != 2 {
-		t.Fatalf("the page has %d programs and %d ways to add the library, want 2 and 2", len(programs), len(ways))
+		t.Fatalf("the pages have %d programs and %d ways to add the library, want 2 and 2", len(programs), len(ways))
 	}
 	r := &reader{t: t, env: readerEnv(t, Publish(t, root))}
 	version := strings.TrimSpace(r.run(".", "go", "list", "-m", "-f", "{{.Version}}", "github.com/twmb/franz-go"))

@@ -27,7 +27,8 @@ const drainTime = time.Minute
 //	b := brokertest.Start(t, brokertest.WithNetwork(network))
 //	client, err := kgo.NewClient(kgo.SeedBrokers(b.Addr()), kgo.Dialer(network.Dial))
 //
-// It also works in real time. docs/stack/go.md has a complete example and the limits.
+// It also works in real time. docs/stack/go.md has a complete example, and
+// docs/reference/brokertest.md the limits.
 type Network struct {
 	process networkProcess
 	virtual bool        // created in a bubble

@@ -21,7 +21,7 @@ func TestActionsRecipe(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	text := manual.Section(t, manual.Read(t, root, "test/recipes.md"), "Run Weir in GitHub Actions")
+	text := manual.Section(t, manual.Read(t, root, "stack/ci.md"), "GitHub Actions")
 	var workflow struct {
 		Jobs map[string]struct {
 			Steps []struct{ Name, Run string }
@@ -42,6 +42,41 @@ func TestActionsRecipe(t *testing.T) {
 	}
 	if want := manual.Blocks(text, "text")[0]; !strings.Contains(outputs["Test"], want) {
 		t.Errorf("the step Test printed %q, want %q", outputs["Test"], want)
+	}
+}
+
+// The scripts of the recipe's pipeline work if each job has its own directory, and the second gets only the
+// artifacts of the first, as on GitLab's runners.
+func TestGitLabRecipe(t *testing.T) {
+	root, err := compat.Root()
+	if err != nil {
+		t.Fatal(err)
+	}
+	text := manual.Section(t, manual.Read(t, root, "stack/ci.md"), "GitLab CI")
+	var jobs map[string]struct {
+		Script    []string
+		Artifacts struct{ Paths []string }
+	}
+	if err := yaml.Unmarshal([]byte(manual.Blocks(text, "yaml")[0]), &jobs); err != nil {
+		t.Fatal(err)
+	}
+	env := append(compat.InsteadOfReadme(compat.Publish(t, root)), "no_proxy=127.0.0.1")
+	runJob := func(name, dir string) string {
+		return run(t, dir, append(env, "CI_PROJECT_DIR="+dir), "bash", "-ec", strings.Join(jobs[name].Script, "\n"))
+	}
+	buildDir, testDir := t.TempDir(), t.TempDir()
+	runJob("weir", buildDir)
+	for _, artifact := range jobs["weir"].Artifacts.Paths {
+		target := filepath.Join(testDir, artifact)
+		if err := os.MkdirAll(filepath.Dir(target), 0o755); err != nil {
+			t.Fatal(err)
+		}
+		if err := os.Rename(filepath.Join(buildDir, artifact), target); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if got := runJob("test", testDir); !strings.Contains(got, "tea\n") {
+		t.Errorf("the job test printed %q, want the record tea", got)
 	}
 }
 

@@ -9,17 +9,18 @@ import (
 	"testing"
 
 	compat "weir/compat-tests"
+	"weir/compat-tests/internal/manual"
 )
 
 // The package for Python installs from a release and from a git address, with the broker in it, and
-// the first test of its README passes.
+// the first test of its page passes.
 func TestPythonPackage(t *testing.T) {
 	root, err := compat.Root()
 	if err != nil {
 		t.Fatal(err)
 	}
-	example := fromReadme(t, root, "python", "(?s)```python\n(.*?)```")
-	address := fromReadme(t, root, "python", `pip install "(git\+[^"]+)"`)
+	example := fromPage(t, root, "pytest.md", "(?s)```python\n(.*?)```")
+	address := fromPage(t, root, "pytest.md", `pip install "(git\+[^"]+)"`)
 	git := compat.InsteadOfReadme(compat.Publish(t, root))
 	for _, source := range []string{only(t, dist(t, "1.2.3"), "*.whl"), address} {
 		dir := t.TempDir()
@@ -33,7 +34,7 @@ func TestPythonPackage(t *testing.T) {
 	}
 }
 
-// The packages for Node.js install from a release, and the first test of the README passes.
+// The packages for Node.js install from a release, and the first test of their page passes.
 func TestNodePackages(t *testing.T) {
 	root, err := compat.Root()
 	if err != nil {
@@ -46,15 +47,15 @@ func TestNodePackages(t *testing.T) {
 	dir := t.TempDir()
 	run(t, dir, nil, "npm", append([]string{"install", "--no-audit", "kafkajs"}, packages...)...)
 	test := filepath.Join(dir, "order.test.mjs")
-	example := fromReadme(t, root, "node", "(?s)```js\n(.*?)```")
+	example := fromPage(t, root, "node.md", "(?s)```js\n(.*?)```")
 	if err := os.WriteFile(test, []byte(example), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	run(t, dir, []string{"WEIR_BINARY="}, "node", "--test", test)
 }
 
-// The jars for Java install from a release by the commands of the README, into a new repository,
-// and the first test of the README passes with a POM for two platforms.
+// The jars for Java install from a release by the commands of their page, into a new repository,
+// and the first test of their page passes with a POM for two platforms.
 func TestJavaPackages(t *testing.T) {
 	root, err := compat.Root()
 	if err != nil {
@@ -65,7 +66,7 @@ func TestJavaPackages(t *testing.T) {
 		other = "linux-amd64"
 	}
 	out, dir := dist(t, "1.2.3", strings.ReplaceAll(other, "-", "/")), t.TempDir()
-	commands := fromReadme(t, root, "java", `(?m)^((?:    (?:install=|mvn \$install).*\n)+)`)
+	commands := fromPage(t, root, "java.md", `(?m)^((?:    (?:install=|mvn \$install).*\n)+)`)
 	options := "-B -Dmaven.repo.local=" + filepath.Join(dir, "repository")
 	commands = strings.NewReplacer("mvn ", "mvn "+options+" ", "linux-amd64", system, "darwin-arm64", other).Replace(commands)
 	run(t, out, nil, "sh", "-ec", commands)
@@ -87,7 +88,7 @@ func TestJavaPackages(t *testing.T) {
 	if err := os.MkdirAll(filepath.Dir(test), 0o755); err != nil {
 		t.Fatal(err)
 	}
-	example := fromReadme(t, root, "java", "(?s)```java\n(.*?)```")
+	example := fromPage(t, root, "java.md", "(?s)```java\n(.*?)```")
 	for name, text := range map[string]string{filepath.Join(dir, "pom.xml"): project, test: example} {
 		if err := os.WriteFile(name, []byte(text), 0o600); err != nil {
 			t.Fatal(err)
@@ -96,16 +97,12 @@ func TestJavaPackages(t *testing.T) {
 	run(t, dir, []string{"WEIR_BINARY=", "XDG_CACHE_HOME=" + dir}, "sh", "-c", "mvn "+options+" test")
 }
 
-// fromReadme returns the first group of a pattern in the README of a package.
-func fromReadme(t *testing.T, root, language, pattern string) string {
+// fromPage returns the first group of a pattern in a page of docs/stack.
+func fromPage(t *testing.T, root, page, pattern string) string {
 	t.Helper()
-	readme, err := os.ReadFile(filepath.Join(root, "testing", language, "README.md"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	found := regexp.MustCompile(pattern).FindSubmatch(readme)
+	found := regexp.MustCompile(pattern).FindStringSubmatch(manual.Read(t, root, "stack/"+page))
 	if found == nil {
-		t.Fatalf("the README of the package for %s has no %s", language, pattern)
+		t.Fatalf("docs/stack/%s has no %s", page, pattern)
 	}
-	return string(found[1])
+	return found[1]
 }

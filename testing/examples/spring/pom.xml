@@ -29,7 +29,7 @@
       <artifactId>spring-boot-starter-test</artifactId>
       <scope>test</scope>
     </dependency>
-    <!-- Runs weir from WEIR_BINARY or the PATH. The README of testing/java shows how to install
+    <!-- Runs weir from WEIR_BINARY or the PATH. docs/stack/java.md shows how to install
          this jar, and one that contains the broker. -->
     <dependency>
       <groupId>weir</groupId>

@@ -28,4 +28,4 @@ class ShopTest {
   }
 }
 
-// The script check appends the README's class with @Import.
+// The script check appends the manual's class with @Import.

@@ -12,6 +12,6 @@
   <artifactId>shop</artifactId>
   <version>1</version>
   <dependencies>
-    <!-- the dependencies of the README -->
+    <!-- the dependencies of the manual -->
   </dependencies>
 </project>

@@ -28,8 +28,8 @@ export function findProgram(named?: string): string {
   }
   throw new Error(
     `there is no weir binary for ${platform}: the package ${packageName} is not installed, or an ` +
-      "antivirus program has removed its file. Install the package from its .tgz file, as the README " +
-      "says, or set WEIR_BINARY to the path of the binary",
+      "antivirus program has removed its file. Install the package from its .tgz file, as Weir's " +
+      "docs/stack/node.md says, or set WEIR_BINARY to the path of the binary",
   );
 }
 

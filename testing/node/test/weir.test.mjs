@@ -142,9 +142,10 @@ test("a killed test leaves nothing", async () => {
   }
 });
 
-test("the first test of the README", () => {
-  const readme = readFileSync(join(import.meta.dirname, "..", "README.md"), "utf8");
-  const example = /```js\n(.*?)```/s.exec(readme)[1];
+test("the first test of the README and the manual", () => {
+  const firstTest = (page) => /```js\n(.*?)```/s.exec(readFileSync(join(import.meta.dirname, "..", page), "utf8"))[1];
+  const example = firstTest("README.md");
+  assert.equal(firstTest("../../docs/stack/node.md"), example);
   const done = spawnSync(process.execPath, ["--input-type=module", "--test-reporter=tap", "-e", example], own);
   assert.equal(done.status, 0, done.stdout + done.stderr);
 });

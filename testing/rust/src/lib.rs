@@ -36,6 +36,11 @@ pub use rest::Record;
 use serde_json::Value;
 use ureq::http::Request;
 
+// Compiles the examples of the manual.
+#[cfg(doctest)]
+#[doc = include_str!("../../../docs/stack/rust.md")]
+mod manual {}
+
 /// A broker did not start, or refused a request.
 #[derive(Debug)]
 pub struct Error(String);

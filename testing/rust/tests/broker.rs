@@ -14,9 +14,10 @@ fn assert_refused<T: std::fmt::Debug>(result: Result<T, Error>, reason: &str) {
 }
 
 #[test]
-fn the_readme_begins_with_the_test_in_this_folder() {
+fn the_readme_and_the_manual_begin_with_the_test_in_this_folder() {
     let example = concat!("```rust\n", include_str!("order.rs"), "```");
     assert!(include_str!("../README.md").contains(example));
+    assert!(include_str!("../../../docs/stack/rust.md").contains(example));
 }
 
 #[test]

@@ -174,9 +174,11 @@ class ExtensionTest {
   }
 
   @Test
-  void readmeBeginsWithTheTestInThisFolder() throws Exception {
+  void readmeAndManualBeginWithTheTestInThisFolder() throws Exception {
     String example = Files.readString(Path.of("src/test/java/OrderTest.java"));
-    assertTrue(Files.readString(Path.of("../README.md")).contains("```java\n" + example + "```"));
+    for (String page : new String[] {"../README.md", "../../../docs/stack/java.md"}) {
+      assertTrue(Files.readString(Path.of(page)).contains("```java\n" + example + "```"), page);
+    }
   }
 
   @Test
