@@ -3,6 +3,7 @@ package faults
 import (
 	"context"
 	"fmt"
+	"slices"
 	"sync"
 	"testing"
 	"time"
@@ -142,10 +143,27 @@ func (c *changes) read(ctx context.Context, t testing.TB, b *node) {
 			old = time.Time{}
 		case old.IsZero():
 			old = began
-		case began.Sub(old) > catchUpWithin:
+		case began.Sub(old) <= catchUpWithin:
+		case b.isAlone.Load() && listsAnotherAsFenced(ctx, client, b.id):
+			t.Logf("%s: broker %d is alone with old metadata, in which another broker is fenced", began.Format("15:04:05.000"), b.id)
+			old = time.Time{}
+		default:
 			t.Errorf("%s: broker %d has metadata up to change %d, but must have change %d", began.Format("15:04:05.000"), b.id, newest, want)
 			return
 		}
 	}
 	t.Logf("broker %d answered %d requests for metadata, and left %d without an answer", b.id, answers, failures)
+}
+
+// listsAnotherAsFenced reports whether a broker's metadata lacks one of the other brokers. If that broker then reaches
+// nobody, it cannot tell that the two have a controller, and serves clients like the last survivor of a cluster.
+func listsAnotherAsFenced(ctx context.Context, client *kgo.Client, self int) bool {
+	ctx, cancel := context.WithTimeout(ctx, sessionTimeout)
+	defer cancel()
+	response, err := kmsg.NewPtrMetadataRequest().RequestWith(ctx, client.SeedBrokers()[0])
+	if err != nil {
+		return false
+	}
+	others := slices.DeleteFunc(response.Brokers, func(b kmsg.MetadataResponseBroker) bool { return int(b.NodeID) == self })
+	return len(others) < brokers-1
 }

@@ -324,8 +324,10 @@ func (r *run) fault() string {
 		if clients {
 			r.network.cut(0, one.id)
 		}
+		one.isAlone.Store(true)
 		r.some(500*time.Millisecond, 20*time.Second)
 		r.network.heal()
+		one.isAlone.Store(false)
 	case "full":
 		r.logf("the disk of broker %d is full", one.id)
 		free := one.fill()

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
@@ -34,7 +35,8 @@ type node struct {
 	cmd     *exec.Cmd
 	ready   chan struct{} // closed when the broker prints that it is ready
 	exited  chan struct{}
-	ending  bool // the test ends the broker on purpose
+	ending  bool        // the test ends the broker on purpose
+	isAlone atomic.Bool // it is disconnected from all other brokers
 }
 
 // layout is how the nodes form their quorum.
