@@ -19,7 +19,7 @@ var coverage = []struct{ paths, suites string }{
 	{"services/registry/ schema/", "registry"},
 	{"services/ security/web/ internal/net/httpmemory/", "httpload"},
 	{"proxy/", "proxied"},
-	{"broker/brokertest/ docs/stack/go.md go.mod proxy/ services/registry/", "clients"},
+	{"broker/brokertest/ docs/stack/go.md docs/reference/brokertest.md go.mod proxy/ services/registry/", "clients"},
 	{"broker/brokertest/ broker/internal/remote/tier/s3/ security/kerberos/ go.mod", "lean"},
 	{"broker/control/ broker/internal/request/stale/", "reset producers"},
 	{"broker/datadir/ broker/internal/cluster/ broker/internal/node/ controller/ membership/", "virtual faults compose"},
@@ -38,8 +38,8 @@ var coverage = []struct{ paths, suites string }{
 	{"wal/ controller/raft/ internal/sys/ internal/net/socket/", "windows"},
 	{"deploy/examples/", "compose"},
 	{"deploy/helm/ deploy/kubernetes/", "kubernetes"},
-	{"internal/repo/dist/ deploy/tag-release deploy/publish docs/start/install.md README.md go.mod", "install platforms"},
-	{"testing/", "readmes"},
+	{"internal/repo/dist/ deploy/tag-release deploy/publish deploy/publish-npm .github/workflows/dist.yml docs/start/install.md docs/stack/ README.md go.mod", "install platforms"},
+	{"testing/ docs/stack/ docs/coming-from/embedded-kafka.md", "readmes"},
 	{"testing/java/", "spring"},
 }
 
