@@ -1,4 +1,5 @@
-// Command bench compares Weir with Apache Kafka on one machine, and writes docs/reference/benchmarks.md.
+// Command bench compares Weir with Apache Kafka on one machine, and writes docs/reference/benchmarks.md
+// and the README.md with its method.
 //
 // A run at full scale stores the figures of each phase in its own file in bench/results. Any other
 // run only prints its figures. The page has a selection of the figures, as medians. The phases of

@@ -14,22 +14,6 @@ baseline's, and the growth is Weir's second time over its first, so up to 10 is 
 
 `
 
-const interfacesMethod = `
-* Each figure is the lowest of three alternating runs with an ephemeral broker, or a single run if that takes over two
-  seconds. Each run checks its result, usually by counting the records.
-* Rows of commands and test packages add the broker's time to the client's. The proxy's rows have only its own time to pass
-  the records in and out. All other rows have only the broker's time.
-* Records are keyed JSON of about 450 B with two headers. Unless a row says otherwise, topics have 12 partitions and
-  uncompressed batches of 1 MB, or 500 kB for the proxy. Batches of 900 kB have text with lz4. Commands write to a file.
-* kcat does less: it neither orders records by time nor decodes schemas, and ` + "`-L`" + ` shows no offsets or groups. kfake
-  runs in its own process, and keeps everything in memory.
-* A test package runs in a new process, whose own start does not count. Rust is compiled without optimization, as by
-  ` + "`cargo test`" + `. Each call of produce writes one record with a key.
-
-` + "`bench/run interfaces`" + ` measures this table; it needs kcat, jq, Python, Java, Maven, Node.js and Rust. With ` + "`-help`" + `, it
-lists the flags for other rows, binaries and records.
-`
-
 func findInterfaces(all []outcome) (outcome, error) {
 	return section{phases: []string{interfacesPhase}}.mergePhases(all)
 }

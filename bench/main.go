@@ -32,6 +32,7 @@ var (
 	dataFolder    = filepath.Join("bin", "bench-data")
 	reasonsFile   = filepath.Join("bench", "misses.txt")
 	pageFile      = filepath.Join("docs", "reference", "benchmarks.md")
+	methodFile    = filepath.Join("bench", "README.md")
 	chartFile     = filepath.Join("docs", "reference", "benchmarks.svg")
 	readmeFile    = "README.md"
 )

@@ -141,15 +141,9 @@ Once its broker runs, an application's test mostly waits for timers. These tests
 %s
 The table has seconds for **Kafka / [kfake](https://pkg.go.dev/github.com/twmb/franz-go/pkg/kfake) / Weir / Weir with
 quick client configs**. Weir runs with ` + "`--ephemeral`" + `. The first three have default client configs, and the last has
-those that the [test packages](../test/waits.md) offer. Clients that end in 848 use KIP-848 groups.
+those that the [test packages](../stack/README.md) offer. Clients that end in 848 use KIP-848 groups.
+"fails" means that a run had an error or took more than 15 s.
 
-`
-
-const testTimeMethod = `
-Each test is alone on its broker, and its client's process is warm. The brokers are measured concurrently. Figures are
-medians of three runs, without the pauses of B and C, during which the clients' timers keep running. "fails" means that a
-run had an error or took more than 15 s. In E, the test uses the control API's wait on Weir, and polls the committed
-offsets every 10 ms on the others. ` + "`bench/run -only testtime`" + ` measures this table, and stores the time of each step.
 `
 
 // section returns the table, and each miss with its timer.
@@ -171,7 +165,6 @@ func (o testTimes) section() string {
 		}
 		out.WriteString("\n")
 	}
-	out.WriteString(testTimeMethod)
 	misses := o.misses()
 	for _, target := range []struct{ name, text string }{
 		{"peer", fmt.Sprintf("Cases in which each run of a peer beats each of Weir's by more than %d ms, and the step that differs most", testNoise)},
