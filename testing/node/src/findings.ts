@@ -4,7 +4,7 @@ import { setInterval } from "node:timers";
 import { send } from "./http";
 import { reportDir, saveReports } from "./report";
 
-/** A mistake of a client that the broker has seen, which docs/test/troubleshooting.md explains. */
+/** A mistake of a client that the broker has seen, which docs/reference/findings.md explains. */
 export interface Finding {
   /** Such as `starts-at-end`. */
   name: string;

@@ -1,4 +1,4 @@
-//! The mistakes of clients that a broker has seen, which docs/test/troubleshooting.md explains.
+//! The mistakes of clients that a broker has seen, which docs/reference/findings.md explains.
 
 use std::time::Duration;
 

@@ -2,7 +2,7 @@ package weir.testing;
 
 import com.google.gson.JsonObject;
 
-/** A mistake of a client that the broker has seen, which docs/test/troubleshooting.md explains. */
+/** A mistake of a client that the broker has seen, which docs/reference/findings.md explains. */
 public final class Finding {
   private final JsonObject json;
 
