@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"os"
+	"path"
 	"regexp"
 	"strings"
 	"sync/atomic"
@@ -185,6 +186,9 @@ func TestStandaloneRESTAudit(t *testing.T) {
 	}
 	b.admin.expect("POST", b.addresses["control_url"]+"/brokers/stop", "{}", 200, "") // writes the summaries
 	testwait.Condition(t, "the stop is logged", func() bool { return strings.Contains(b.log(), "listener=control") })
+	if strings.Contains(b.log(), path.Base(b.addresses["control_url"])) {
+		t.Errorf("the log has the control API's secret:\n%s", b.log())
+	}
 	if regexp.MustCompile(`authentication failed.* count=`).MatchString(b.log()) {
 		t.Errorf("the proxy repeats mechanisms that have rejected the user:\n%s", b.log())
 	}

@@ -1,6 +1,7 @@
 package web
 
 import (
+	"cmp"
 	"crypto/tls"
 	"errors"
 	"net"
@@ -11,14 +12,15 @@ import (
 )
 
 // Audited returns a handler that logs e as a denial if next responds with status 403, and otherwise as
-// a change if isChange. It is for requests that no broker logs with their caller.
+// a change if isChange. It is for requests that no broker logs with their caller. If the path has a secret,
+// e.Request must describe the request without it.
 func Audited(log *audit.Log, e audit.Event, isChange bool, next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		out := &statusWriter{w, http.StatusOK}
 		request := audit.Request{Details: []string{e.Detail}}
 		next.ServeHTTP(out, r.WithContext(audit.WithRequest(r.Context(), &request)))
 		e, record := e, log.Change
-		e.Address, e.Service, e.Request = r.RemoteAddr, e.Listener, audit.RequestLine(r)
+		e.Address, e.Service, e.Request = r.RemoteAddr, e.Listener, cmp.Or(e.Request, audit.RequestLine(r))
 		e.Topic = topicIn(r.URL.Path)
 		switch {
 		case out.status == http.StatusForbidden:

@@ -68,7 +68,9 @@ func (b *Embedded) control(w http.ResponseWriter, r *http.Request) {
 	} else {
 		warnOfQuery(b.entry.log, r, "/"+operation, "timeout_ms")
 	}
-	web.Audited(b.entry.audit, testEvent(operation), control.IsAdministrative(operation), now.Control()).ServeHTTP(w, r)
+	e := testEvent(operation)
+	e.Request = r.Method + " " + control.Prefix + "[hidden]/" + operation
+	web.Audited(b.entry.audit, e, control.IsAdministrative(operation), now.Control()).ServeHTTP(w, r)
 }
 
 // warnOfQuery logs the query parameters of a request other than the only one that its operation reads.
