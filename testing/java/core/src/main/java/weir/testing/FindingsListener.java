@@ -1,6 +1,7 @@
 package weir.testing;
 
 import org.junit.platform.engine.TestExecutionResult;
+import org.junit.platform.engine.support.descriptor.MethodSource;
 import org.junit.platform.launcher.TestExecutionListener;
 import org.junit.platform.launcher.TestIdentifier;
 
@@ -22,6 +23,11 @@ public final class FindingsListener implements TestExecutionListener {
   @Override
   public void executionFinished(TestIdentifier test, TestExecutionResult result) {
     boolean hasFailed = result.getStatus() == TestExecutionResult.Status.FAILED;
-    Findings.testFinished(test.getDisplayName(), hasFailed, result.getThrowable().orElse(null));
+    String type =
+        test.getSource()
+            .filter(MethodSource.class::isInstance)
+            .map(source -> ((MethodSource) source).getClassName().replaceAll(".*[.$]", "") + ".")
+            .orElse("");
+    Findings.testFinished(type + test.getDisplayName(), hasFailed, result.getThrowable().orElse(null));
   }
 }
