@@ -1,9 +1,11 @@
 import json
 import os
+import sys
 
 import pytest
 
 from weir_testing import Weir
+from weir_testing._program import find_program
 
 
 @pytest.fixture(autouse=True)
@@ -217,3 +219,17 @@ def test_stopped_broker_runs_again_before_teardown(pytester: pytest.Pytester) ->
         """
     )
     pytester.runpytest_subprocess().assert_outcomes(passed=2, failed=1)
+
+
+def test_the_broker_of_weir_run_needs_the_options(pytester: pytest.Pytester) -> None:
+    fixtures = pytester.mkdir("fixtures").resolve()
+    pytester.makeini("[pytest]\nkafka_fixtures = fixtures\nkafka_settings =\n  num.partitions=3\n")
+    pytester.makepyfile("def test_it(kafka_broker): kafka_broker.produce('t', 'x', partition=2)")
+    weir, suite = find_program(None), ["--", sys.executable, "-m", "pytest"]
+
+    result = pytester.run(weir, "run", *suite)
+    result.assert_outcomes(errors=1)
+    result.stdout.fnmatch_lines([f"*these flags: *--fixtures={fixtures}* --set=num.partitions=3"])
+
+    flags = "--fixtures", "fixtures", "--set", "num.partitions=3"
+    pytester.run(weir, "run", *flags, *suite).assert_outcomes(passed=1)

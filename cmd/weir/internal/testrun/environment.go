@@ -2,6 +2,7 @@ package testrun
 
 import (
 	"encoding/json"
+	"path/filepath"
 	"slices"
 	"strings"
 
@@ -56,10 +57,27 @@ func (a addresses) exported() (all []string) {
 }
 
 // export returns the command's environment. Without a registry, it has no address of another one either.
-func (a addresses) export(environ []string) []string {
+func (a addresses) export(environ, brokerArgs []string) []string {
 	replaced := slices.Concat(bootstrapVariables, registryVariables, otherCluster, []string{variables.Addresses})
 	kept := without(environ, func(name string) bool { return slices.Contains(replaced, name) })
-	return slices.Concat(kept, a.exported(), []string{variables.Addresses + "=" + a.line})
+	return slices.Concat(kept, a.exported(), []string{variables.Addresses + "=" + a.lineWith(brokerArgs)})
+}
+
+// lineWith returns the line with the field run_flags, which has one of the broker's arguments on each line. A test
+// package fails if a test's own options are not among them, because the test would run on another kind of broker.
+func (a addresses) lineWith(brokerArgs []string) string {
+	const fixtures = "--fixtures="
+	flags := slices.Clone(brokerArgs)
+	for i, flag := range flags {
+		if dir, ok := strings.CutPrefix(flag, fixtures); ok { // the tests may run in another directory
+			// The broker has read the directory, so its path resolves.
+			dir, _ = filepath.Abs(dir)
+			dir, _ = filepath.EvalSymlinks(dir)
+			flags[i] = fixtures + dir
+		}
+	}
+	field, _ := json.Marshal(strings.Join(flags, "\n")) // a string
+	return strings.TrimSuffix(a.line, "}") + `,"run_flags":` + string(field) + "}"
 }
 
 func (a addresses) adviceIfUnused() string {

@@ -84,7 +84,7 @@ func Run(ctx context.Context, o Options) (r Result, err error) {
 		return Result{ExitCode: codeOfSignal(syscall.SIGKILL)}, nil
 	}
 
-	o.Environ = b.addresses.export(o.Environ)
+	o.Environ = b.addresses.export(o.Environ, o.BrokerArgs)
 	var hasRun bool
 	run := func() {
 		inUse.Lock()

@@ -15,6 +15,7 @@ from __future__ import annotations
 import json
 import os
 import re
+import shlex
 import warnings
 from collections.abc import Generator, Iterator
 from contextlib import suppress
@@ -187,17 +188,31 @@ def kafka_topic(kafka_broker: Weir, request: pytest.FixtureRequest) -> str:
 
 
 def _open(config: pytest.Config) -> Weir:
-    if ADDRESSES in os.environ:
-        return Weir.connect()
     fixtures = config.getini("kafka_fixtures")
-    return Weir.start(
-        fixtures=_ini_directory(config) / fixtures if fixtures else None,
-        emulate=config.getini("kafka_emulate") or None,
-        nodes=int(config.getini("kafka_nodes")),
-        arguments=[f"--set={setting}" for setting in config.getini("kafka_settings")],
-        secure=config.getini("kafka_secure") or None,
-        inherit_env=config.getini("kafka_inherit_env"),
-    )
+    options: dict[str, Any] = {
+        "fixtures": (_ini_directory(config) / fixtures).resolve() if fixtures else None,
+        "emulate": config.getini("kafka_emulate") or None,
+        "nodes": int(config.getini("kafka_nodes")),
+        "secure": config.getini("kafka_secure") or None,
+    }
+    settings = [f"--set={setting}" for setting in config.getini("kafka_settings")]
+    if ADDRESSES not in os.environ:
+        inherit_env = config.getini("kafka_inherit_env")
+        return Weir.start(**options, arguments=settings, inherit_env=inherit_env)
+    kafka = Weir.connect()
+    flags = [f"--{name}={value}" for name, value in options.items() if value not in (None, 1)]
+    _require_of_weir_run(kafka, flags + settings)
+    return kafka
+
+
+def _require_of_weir_run(kafka: Weir, flags: list[str]) -> None:
+    """Fail if ``weir run`` has started the broker without these flags."""
+    given = kafka.addresses.get("run_flags")
+    if given is not None and (missing := [flag for flag in flags if flag not in given.split("\n")]):
+        raise WeirError(
+            "pytest's configuration has options that the broker of weir run lacks. Run pytest "
+            f"without weir run, or give weir run these flags: {shlex.join(missing)}"
+        )
 
 
 def _ini_directory(config: Any) -> Path:

@@ -102,7 +102,7 @@ public final class Weir implements AutoCloseable {
     return address("control_url");
   }
 
-  private String address(String name) {
+  String address(String name) {
     return Control.has(addresses, name) ? addresses.get(name).getAsString() : null;
   }
 

@@ -1,9 +1,11 @@
 package weir.testing;
 
+import java.io.IOException;
 import java.lang.reflect.Constructor;
 import java.lang.reflect.Field;
 import java.lang.reflect.Method;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.stream.Stream;
@@ -270,6 +272,7 @@ final class WeirExtension
   private static Weir open(WeirTest options) {
     if (System.getenv("WEIR_ADDRESSES") != null) {
       Weir kafka = Weir.connect();
+      requireOfWeirRun(kafka, options);
       if (!options.secure().isEmpty() && kafka.security().isEmpty()) {
         throw new WeirException(
             "the test needs a broker with --secure, and WEIR_ADDRESSES has no field security");
@@ -290,6 +293,34 @@ final class WeirExtension
       builder.arguments("--set", setting);
     }
     return builder.start();
+  }
+
+  /** Fails if {@code weir run} has started the broker without the test's options. */
+  private static void requireOfWeirRun(Weir kafka, WeirTest options) {
+    String given = kafka.address("run_flags");
+    if (given == null) {
+      return;
+    }
+    List<String> missing = new ArrayList<>();
+    missing.add("--nodes=" + options.nodes());
+    missing.add("--emulate=" + options.emulate());
+    missing.add("--secure=" + options.secure());
+    missing.removeAll(List.of("--nodes=1", "--emulate=", "--secure="));
+    if (!options.fixtures().isEmpty()) {
+      try {
+        missing.add("--fixtures=" + Path.of(options.fixtures()).toRealPath());
+      } catch (IOException e) {
+        throw new WeirException("cannot read the fixtures: " + e);
+      }
+    }
+    Stream.of(options.settings()).forEach(setting -> missing.add("--set=" + setting));
+    missing.removeAll(List.of(given.split("\n")));
+    if (!missing.isEmpty()) {
+      throw new WeirException(
+          "@WeirTest has options that the broker of weir run lacks. Run this test without weir run,"
+              + " or give weir run these flags: "
+              + String.join(" ", missing));
+    }
   }
 
   /** Returns a store that does not inherit the values of enclosing contexts. */

@@ -147,7 +147,7 @@ class BrokerTest {
     assertContains("no reset_url", message(same::reset));
   }
 
-  private static ProcessBuilder java(Class<?> main) {
+  static ProcessBuilder java(Class<?> main) {
     return new ProcessBuilder(
         Path.of(System.getProperty("java.home"), "bin", "java").toString(),
         "-cp",
