@@ -133,7 +133,7 @@ class FindingsTest {
         List<Path> files = listed.collect(Collectors.toList());
         assertEquals(1, files.size(), text);
         assertTrue(text.contains(files.get(0).toString()) && !text.contains("WEIR_REPORT_DIR"), text);
-        assertTrue(files.get(0).getFileName().toString().startsWith(tests.getSimpleName() + "."), text);
+        assertTrue(files.get(0).getFileName().toString().startsWith(tests.getSimpleName() + "_fails"), text);
         assertTrue(Files.readString(files.get(0)).contains("<bdi>tea</bdi>"), text);
       }
     }
