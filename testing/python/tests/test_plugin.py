@@ -226,10 +226,14 @@ def test_the_broker_of_weir_run_needs_the_options(pytester: pytest.Pytester) -> 
     pytester.makeini("[pytest]\nkafka_fixtures = fixtures\nkafka_settings =\n  num.partitions=3\n")
     pytester.makepyfile("def test_it(kafka_broker): kafka_broker.produce('t', 'x', partition=2)")
     weir, suite = find_program(None), ["--", sys.executable, "-m", "pytest"]
-
-    result = pytester.run(weir, "run", *suite)
-    result.assert_outcomes(errors=1)
-    result.stdout.fnmatch_lines([f"*these flags: *--fixtures={fixtures}* --set=num.partitions=3"])
-
     flags = "--fixtures", "fixtures", "--set", "num.partitions=3"
+
+    for arguments, error in [
+        (suite, f"these flags: *--fixtures={fixtures}* --set=num.partitions=3"),
+        ([*flags, "--set", "num.partitions=6", *suite], "these flags: --set=num.partitions=3"),
+        ([*flags, *suite, "-o", "kafka_inherit_env=true"], "inherits no variables*"),
+    ]:
+        result = pytester.run(weir, "run", *arguments)
+        assert result.ret == pytest.ExitCode.USAGE_ERROR
+        result.stderr.fnmatch_lines([f"*{error}"])
     pytester.run(weir, "run", *flags, *suite).assert_outcomes(passed=1)

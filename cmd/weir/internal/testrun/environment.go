@@ -66,15 +66,19 @@ func (a addresses) export(environ, brokerArgs []string) []string {
 // lineWith returns the line with the field run_flags, which has one of the broker's arguments on each line. A test
 // package fails if a test's own options are not among them, because the test would run on another kind of broker.
 func (a addresses) lineWith(brokerArgs []string) string {
-	const fixtures = "--fixtures="
-	flags := slices.Clone(brokerArgs)
-	for i, flag := range flags {
-		if dir, ok := strings.CutPrefix(flag, fixtures); ok { // the tests may run in another directory
+	var flags []string
+	for _, flag := range brokerArgs {
+		switch name, value, _ := strings.Cut(flag, "="); name {
+		case "--fixtures": // the tests may run in another directory
 			// The broker has read the directory, so its path resolves.
-			dir, _ = filepath.Abs(dir)
-			dir, _ = filepath.EvalSymlinks(dir)
-			flags[i] = fixtures + dir
+			value, _ = filepath.Abs(value)
+			value, _ = filepath.EvalSymlinks(value)
+			flag = name + "=" + value
+		case "--set": // the last value of a config counts
+			config, _, _ := strings.Cut(value, "=")
+			flags = slices.DeleteFunc(flags, func(f string) bool { return strings.HasPrefix(f, "--set="+config+"=") })
 		}
+		flags = append(flags, flag)
 	}
 	field, _ := json.Marshal(strings.Join(flags, "\n")) // a string
 	return strings.TrimSuffix(a.line, "}") + `,"run_flags":` + string(field) + "}"

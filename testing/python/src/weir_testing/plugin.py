@@ -188,28 +188,37 @@ def kafka_topic(kafka_broker: Weir, request: pytest.FixtureRequest) -> str:
 
 
 def _open(config: pytest.Config) -> Weir:
+    if ADDRESSES in os.environ:
+        return Weir.connect()
+    inherit_env = config.getini("kafka_inherit_env")
+    return Weir.start(**_options(config), arguments=_settings(config), inherit_env=inherit_env)
+
+
+def _options(config: pytest.Config) -> dict[str, Any]:
     fixtures = config.getini("kafka_fixtures")
-    options: dict[str, Any] = {
+    return {
         "fixtures": (_ini_directory(config) / fixtures).resolve() if fixtures else None,
         "emulate": config.getini("kafka_emulate") or None,
         "nodes": int(config.getini("kafka_nodes")),
         "secure": config.getini("kafka_secure") or None,
     }
-    settings = [f"--set={setting}" for setting in config.getini("kafka_settings")]
-    if ADDRESSES not in os.environ:
-        inherit_env = config.getini("kafka_inherit_env")
-        return Weir.start(**options, arguments=settings, inherit_env=inherit_env)
-    kafka = Weir.connect()
-    flags = [f"--{name}={value}" for name, value in options.items() if value not in (None, 1)]
-    _require_of_weir_run(kafka, flags + settings)
-    return kafka
 
 
-def _require_of_weir_run(kafka: Weir, flags: list[str]) -> None:
-    """Fail if ``weir run`` has started the broker without these flags."""
-    given = kafka.addresses.get("run_flags")
-    if given is not None and (missing := [flag for flag in flags if flag not in given.split("\n")]):
-        raise WeirError(
+def _settings(config: pytest.Config) -> list[str]:
+    return [f"--set={setting}" for setting in config.getini("kafka_settings")]
+
+
+def _require_options(config: pytest.Config, run_flags: str) -> None:
+    """Fail if ``weir run`` has started the broker without the options of the configuration."""
+    if config.getini("kafka_inherit_env"):
+        raise pytest.UsageError(
+            "the broker of weir run inherits no variables. Run pytest without weir run, or give "
+            "weir run their configs with --set, and pytest -o kafka_inherit_env=false"
+        )
+    options = _options(config).items()
+    flags = [f"--{name}={value}" for name, value in options if value not in (None, 1)]
+    if missing := [flag for flag in flags + _settings(config) if flag not in run_flags.split("\n")]:
+        raise pytest.UsageError(
             "pytest's configuration has options that the broker of weir run lacks. Run pytest "
             f"without weir run, or give weir run these flags: {shlex.join(missing)}"
         )
@@ -223,8 +232,10 @@ def _ini_directory(config: Any) -> Path:
 
 @pytest.hookimpl(tryfirst=True)
 def pytest_sessionstart(session: pytest.Session) -> None:
-    """Start the broker that the workers of pytest-xdist share. They inherit the variable."""
+    """Check the broker of ``weir run``, or start one that the workers of pytest-xdist inherit."""
     config = session.config
+    if '"run_flags"' in os.environ.get(ADDRESSES, ""):
+        _require_options(config, json.loads(os.environ[ADDRESSES])["run_flags"])
     if config.getini("kafka_shared") and ADDRESSES not in os.environ:
         try:
             kafka = _open(config)

@@ -301,6 +301,11 @@ final class WeirExtension
     if (given == null) {
       return;
     }
+    if (options.inheritEnv()) {
+      throw new WeirException(
+          "@WeirTest has inheritEnv, but the broker of weir run inherits no variables."
+              + " Run this test without weir run, or use settings instead");
+    }
     List<String> missing = new ArrayList<>();
     missing.add("--nodes=" + options.nodes());
     missing.add("--emulate=" + options.emulate());
