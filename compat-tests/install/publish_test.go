@@ -92,7 +92,7 @@ func publishNodePackages(t *testing.T, root, files string) {
 	}
 	npm := startIndex(t, address, exec.Command(dir+"/node_modules/.bin/verdaccio", "--config", config, "--listen", address))
 	env := slices.Concat(npm.env, []string{"npm_config_registry=" + npm.url, "npm_config_userconfig=" + dir + "/none",
-		"npm_config_cache=" + t.TempDir(), "WEIR_BINARY="})
+		"npm_config_cafile=" + npm.ca, "npm_config_cache=" + t.TempDir(), "WEIR_BINARY="})
 	step := publishStep(t, root, "npm", files)
 
 	run(t, root, append(env, "ACTIONS_ID_TOKEN_REQUEST_TOKEN=another"), "bash", "-c", "! "+step)
@@ -101,7 +101,9 @@ func publishNodePackages(t *testing.T, root, files string) {
 		t.Errorf("a second run printed %q, want it to skip three packages", got)
 	}
 	for _, version := range []string{"1.3.0-rc.1", "1.1.9"} {
-		run(t, root, env, "bash", "-ec", publishStep(t, root, "npm", dist(t, version)))
+		other := t.TempDir()
+		run(t, root, []string{"WEIR_VERSION=" + version, "WEIR_BINARY=" + config}, "node", "testing/node/pack.mjs", other) // any file
+		run(t, root, env, "bash", "-ec", publishStep(t, root, "npm", other))
 	}
 	if got := run(t, dir, env, "npm", "view", "weir-testing", "repository.url"); got != "git+https://git.example.com/you/weir.git\n" {
 		t.Errorf("the package names the repository %q, which trusted publishing would reject", got)
