@@ -167,10 +167,12 @@ func (b *browser) confirmAccess() {
 func (b *browser) confirmSchemas() {
 	b.visit("/subject/new")
 	b.fill("Check", "subject", "orders-value", "schema", orderV1)
+	b.sees("This schema is valid.")
 	b.fill("Register")
 	b.sees("The schema was registered.")
 	b.visit("/subject/new?name=orders-value")
 	b.fill("Check")
+	b.sees("already has this schema")
 	b.fill("Register", "schema", orderV3)
 	b.sees("Nothing was registered")
 	b.sees(`"default": "<b>none</b>"`)

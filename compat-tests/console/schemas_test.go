@@ -37,6 +37,7 @@ func TestSchemas(t *testing.T) {
 
 	b.visit("/subject/new")
 	b.fill("Check", "subject", "p", "type", "PROTOBUF", "schema", `syntax = "proto3"; message A { string id = 1; }`)
+	b.sees("This schema is valid.")
 	b.fill("Register")
 	b.sees("The schema was registered.")
 	b.equals(`[...document.querySelectorAll(".whole span")].map(e => e.className + " " + e.innerText).join()`,
