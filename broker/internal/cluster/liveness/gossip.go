@@ -1,6 +1,7 @@
 package liveness
 
 import (
+	"cmp"
 	"context"
 	"net"
 	"slices"
@@ -19,6 +20,8 @@ import (
 type gossip struct {
 	mu      sync.RWMutex
 	members *membership.Membership // nil if Serf is not running
+	// leaving replaces members in Close, whose messages still need the kinds of the listeners.
+	leaving *membership.Membership
 	closed  bool
 }
 
@@ -224,7 +227,7 @@ func (w *Watcher) ListenerAt(address string) login.ListenerKind {
 // gossipedListener prefers a live member to one that had the address earlier.
 func (w *Watcher) gossipedListener(address string) (kind login.ListenerKind) {
 	w.gossip.mu.RLock()
-	members := w.gossip.members
+	members := cmp.Or(w.gossip.members, w.gossip.leaving)
 	w.gossip.mu.RUnlock()
 	if members == nil {
 		return kind
@@ -251,7 +254,7 @@ func (w *Watcher) Close() {
 	g.mu.Lock()
 	g.closed = true
 	m := g.members
-	g.members = nil
+	g.members, g.leaving = nil, cmp.Or(m, g.leaving)
 	g.mu.Unlock()
 	if m != nil {
 		m.Close() // an error means that no other node has received the message

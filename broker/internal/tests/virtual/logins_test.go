@@ -99,6 +99,21 @@ func TestUnregisteredMemberIsNotGuessed(t *testing.T) {
 	})
 }
 
+// Broker 2 knows the moved broker 3 only by gossip, and tells it that it leaves whenever its start times out.
+func TestLeavingNodeDoesNotGuess(t *testing.T) {
+	Run(t, dedicated, func(c *Cluster) {
+		c.Crash(Kill, 2)
+		c.Isolate(2)
+		c.Start(2)
+		c.Crash(PowerFailure, 3)
+		c.ChangeAddress(3) // its new address is not cut off
+		c.Start(3)
+		c.Sleep(10 * time.Minute)
+		c.Heal()
+		c.Check()
+	})
+}
+
 // The survivor knows the listener of the recovering node neither from its configuration, nor from gossip, nor as a voter's.
 func TestSurvivorFollowsUnlistedNode(t *testing.T) {
 	Run(t, Options{Nodes: 1, Controllers: 3}, func(c *Cluster) {
