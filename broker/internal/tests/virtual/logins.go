@@ -17,7 +17,9 @@ func (c *Cluster) checkLogins() {
 	}
 	for line := range strings.Lines(c.read(c.log)) {
 		isFailure := strings.Contains(line, `msg="authentication failed"`) && !strings.Contains(line, "did not authenticate within")
-		if isFailure || strings.Contains(line, "this node's password") {
+		// A client that cancels a write and then closes skips a TLS record, which invalidates its closing alert.
+		hasClientLeft := strings.Contains(line, "address="+clientsIP) && strings.Contains(line, "tls: bad record MAC")
+		if isFailure && !hasClientLeft || strings.Contains(line, "this node's password") {
 			c.Errorf("a failed authentication is logged: %s", line)
 			return
 		}
