@@ -33,7 +33,7 @@ func TestTouchedSuites(t *testing.T) {
 		"services/console/pages/topic.html": "console httpload promises race-short",
 		"proxy/switch.go":                   "clients proxied switching",
 		"proxy/switch_test.go":              "",
-		"docs/contributing/testing.md":                   "",
+		"docs/contributing/testing.md":      "",
 	} {
 		c := changes{files: map[string]bool{file: true}}
 		if got := strings.Join(c.touchedSuites(), " "); got != want {
