@@ -47,4 +47,15 @@ offsets every 10 ms on the others. ` + "`bench/run -only testtime`" + ` measures
 
 ` + "`bench/run interfaces`" + ` measures that table; it needs kcat, jq, Python, Java, Maven, Node.js and Rust. With ` + "`-help`" + `, it
 lists the flags for other rows, binaries and records.
+
+## Public test suites
+
+The [README's table](../README.md#how-much-faster-your-tests-get) is of commit 9ad821f, measured on 2027-01-09 with 2 processors
+(Intel(R) Xeon(R) Processor @ 2.60GHz) and a load average below 1. Each run had a new broker on port 9092, in its own network
+namespace. Weir ran with ` + "`weir run --default-ports`" + `. The figures are medians of the suite's wall-clock time.
+
+* Go CDK: the 20 tests of its module kafkapubsub, three times with each broker in turn. Both brokers had the configs of the
+  project's script: no automatic topic creation, and an initial rebalance delay of 100 ms.
+* kombu: the 38 integration tests for Kafka, twice with each broker. Kafka had no initial rebalance delay, like a test broker of Weir.
+  With its default of 3 s, the suite took 205 s, and one test failed.
 `
