@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"os"
 	"os/exec"
+	"os/signal"
 	"path/filepath"
 	"regexp"
 	"runtime/debug"
@@ -37,6 +38,12 @@ func TestMain(m *testing.M) {
 		os.Exit(run(strings.Split(args, "\n"), process{out: os.Stdout, err: os.Stderr, environ: environ}))
 	}
 	testenv.Clear()
+	// Under nohup and in a script's background job, children would ignore these signals too. They inherit no handler.
+	for _, s := range []os.Signal{syscall.SIGHUP, os.Interrupt} {
+		if signal.Ignored(s) {
+			signal.Notify(make(chan os.Signal, 1), s)
+		}
+	}
 	completionLimit = patience
 	os.Exit(m.Run())
 }
