@@ -66,6 +66,39 @@ func TestResetOfAReconnectingMember(t *testing.T) {
 	}
 }
 
+// Like franz-go, the member joins, asks for its offsets and fetches on three connections, and replaces the last one.
+func TestResetOfAMemberWithSeveralConnections(t *testing.T) {
+	t.Parallel()
+	b := Start(t, longSessions...)
+	connect := func() *fetcherByID {
+		Control(t, b).Produce("a", NewRecord{})
+		c := &fetcherByID{plainConn: dialPlain(t, b)}
+		c.lookUp("a")
+		c.epoch = -1
+		return c
+	}
+	c, joiner, join := connect(), dialPlain(t, b), classicJoin("g", "m")
+	join.Version, join.InstanceID = 3, nil
+	var joined *kmsg.JoinGroupResponse
+	testwait.Condition(t, "the member joins", func() bool {
+		joiner.call(&kmsg.FindCoordinatorRequest{CoordinatorKey: "g"})
+		joined = joiner.call(join).(*kmsg.JoinGroupResponse)
+		return joined.ErrorCode == 0
+	})
+	dialPlain(t, b).call(&kmsg.OffsetFetchRequest{Version: 9, Groups: []kmsg.OffsetFetchRequestGroup{{
+		Group: "g", MemberID: &joined.MemberID, MemberEpoch: joined.Generation,
+		Topics: []kmsg.OffsetFetchRequestGroupTopic{{Topic: "a", Partitions: []int32{0}}},
+	}}})
+	if got := c.fetch(0); got != protocol.None {
+		t.Fatal(got)
+	}
+	c.hangUp()
+	Reset(t, b)
+	if got := connect().fetch(1); got != protocol.OffsetOutOfRange {
+		t.Errorf("got %v at the old offset", got)
+	}
+}
+
 // The reset removes a member that has lost its connections in a way that the broker knows nothing about.
 func TestResetOfADisconnectedMember(t *testing.T) {
 	t.Parallel()

@@ -55,7 +55,7 @@ func offsetFetch(server *Server, c *Call, q *kmsg.OffsetFetchRequest) (Response,
 		for i := range outcomes {
 			resp.Groups = append(resp.Groups, answers[i].answer(server, c.Session, &outcomes[i], q.Version))
 			if !answers[i].all {
-				hooks.onOffsetsFetched(&resp.Groups[i])
+				hooks.onOffsetsFetched(groups[i].MemberID, &resp.Groups[i])
 			}
 		}
 		if q.Version < 8 {

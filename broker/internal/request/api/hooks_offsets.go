@@ -57,8 +57,12 @@ func (s *Server) onOffsetsRequested(c *Call, g *kmsg.OffsetFetchRequestGroup) {
 func (s *Server) beginOffsetFetch(c *Call) hooks { return s.beginHooks(c).withTracking(c) }
 
 // onOffsetsFetched reports the result of an OffsetFetch for a group whose topics the request names.
-func (h hooks) onOffsetsFetched(g *kmsg.OffsetFetchResponseGroup) {
+func (h hooks) onOffsetsFetched(member *string, g *kmsg.OffsetFetchResponseGroup) {
 	if h.tracked != nil {
+		// franz-go joins on another connection, so until its next heartbeat this one has no member, or the previous one.
+		if member != nil && *member != "" && g.ErrorCode == 0 {
+			h.s.Stale.Member(h.tracked, g.Group, *member, false, h.s.Now())
+		}
 		for _, t := range g.Topics {
 			for _, p := range t.Partitions {
 				h.s.Stale.Committed(h.tracked, g.Group, stale.Partition{Topic: t.Topic, Index: p.Partition}, p.Offset, h.s.Now())
