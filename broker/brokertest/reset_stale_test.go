@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/broker"
 	"weir/internal/testkit/testwait"
 	"weir/protocol"
 )
@@ -41,27 +42,28 @@ func TestResetOfABusyConsumer(t *testing.T) {
 	}
 }
 
+// produceAndConnect adds a record to topic "a", and returns a consumer of it without leader epochs.
+func produceAndConnect(t *testing.T, b *broker.Broker) *fetcherByID {
+	Control(t, b).Produce("a", NewRecord{})
+	c := &fetcherByID{plainConn: dialPlain(t, b)}
+	c.lookUp("a")
+	c.epoch = -1
+	return c
+}
+
 // The reset starts a broker that the test has stopped, so the member has no connection then.
 func TestResetOfAReconnectingMember(t *testing.T) {
 	t.Parallel()
 	b := Start(t, longSessions...)
-	kafka := Control(t, b)
-	connect := func() *fetcherByID {
-		kafka.Produce("a", NewRecord{})
-		c := &fetcherByID{plainConn: dialPlain(t, b)}
-		c.lookUp("a")
-		c.epoch = -1
-		return c
-	}
-	c := connect()
+	c := produceAndConnect(t, b)
 	joinAs(c.plainConn, "consumer", "g", "m")
 	c.call(&kmsg.OffsetFetchRequest{Version: 5, Group: "g", Topics: []kmsg.OffsetFetchRequestTopic{{Topic: "a", Partitions: []int32{0}}}})
 	if got := c.fetch(0); got != protocol.None {
 		t.Fatal(got)
 	}
-	kafka.Stop(1)
+	Control(t, b).Stop(1)
 	Reset(t, b)
-	if got := connect().fetch(1); got != protocol.OffsetOutOfRange {
+	if got := produceAndConnect(t, b).fetch(1); got != protocol.OffsetOutOfRange {
 		t.Errorf("got %v at the old offset", got)
 	}
 }
@@ -70,14 +72,7 @@ func TestResetOfAReconnectingMember(t *testing.T) {
 func TestResetOfAMemberWithSeveralConnections(t *testing.T) {
 	t.Parallel()
 	b := Start(t, longSessions...)
-	connect := func() *fetcherByID {
-		Control(t, b).Produce("a", NewRecord{})
-		c := &fetcherByID{plainConn: dialPlain(t, b)}
-		c.lookUp("a")
-		c.epoch = -1
-		return c
-	}
-	c, joiner, join := connect(), dialPlain(t, b), classicJoin("g", "m")
+	c, joiner, join := produceAndConnect(t, b), dialPlain(t, b), classicJoin("g", "m")
 	join.Version, join.InstanceID = 3, nil
 	var joined *kmsg.JoinGroupResponse
 	testwait.Condition(t, "the member joins", func() bool {
@@ -94,7 +89,7 @@ func TestResetOfAMemberWithSeveralConnections(t *testing.T) {
 	}
 	c.hangUp()
 	Reset(t, b)
-	if got := connect().fetch(1); got != protocol.OffsetOutOfRange {
+	if got := produceAndConnect(t, b).fetch(1); got != protocol.OffsetOutOfRange {
 		t.Errorf("got %v at the old offset", got)
 	}
 }
@@ -107,14 +102,7 @@ func TestResetOfADisconnectedMember(t *testing.T) {
 		"dynamic": protocol.OffsetOutOfRange, "consumer": protocol.OffsetOutOfRange, "classic": protocol.None,
 	} {
 		b := Start(t, longSessions...)
-		connect := func() *fetcherByID {
-			Control(t, b).Produce("a", NewRecord{})
-			c := &fetcherByID{plainConn: dialPlain(t, b)}
-			c.lookUp("a")
-			c.epoch = -1
-			return c
-		}
-		c, observer := connect(), dialPlain(t, b)
+		c, observer := produceAndConnect(t, b), dialPlain(t, b)
 		if kind == "dynamic" {
 			join := classicJoin("g", "m")
 			join.Version, join.InstanceID = 3, nil
@@ -135,7 +123,7 @@ func TestResetOfADisconnectedMember(t *testing.T) {
 			return len(observer.groups()) == 0
 		})
 		Reset(t, b)
-		if got := connect().fetch(1); got != want {
+		if got := produceAndConnect(t, b).fetch(1); got != want {
 			t.Errorf("%s: got %v at the old offset, want %v", kind, got, want)
 		}
 	}
