@@ -28,7 +28,7 @@ func offsetFetch(server *Server, c *Call, q *kmsg.OffsetFetchRequest) (Response,
 	if q.Version < 8 {
 		groups = []kmsg.OffsetFetchRequestGroup{oneGroup(q)}
 	}
-	img := server.Image()
+	hooks, img := server.beginOffsetFetch(c), server.Image()
 	answers := make([]fetchedGroup, len(groups))
 	call := newWeighedCall(c, len(groups), weighOffsets)
 	for i := range groups {
@@ -49,7 +49,6 @@ func offsetFetch(server *Server, c *Call, q *kmsg.OffsetFetchRequest) (Response,
 			return machine.OffsetFetch(now, token, q.Version, &r, q.RequireStable)
 		})
 	}
-	hooks := server.beginOffsetFetch(c)
 	return call.respond(func(outcomes []operationResult) Response {
 		resp := q.ResponseKind().(*kmsg.OffsetFetchResponse)
 		for i := range outcomes {

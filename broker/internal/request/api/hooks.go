@@ -37,6 +37,7 @@ import (
 //  2. A Fetch notes the generation before it checks an offset or reads a log, and compares it again
 //     before it sends records. So a tracked client gets no records that were read during a reset.
 //     OffsetCommit notes it before it checks an offset, and compares it again in the coordinator.
+//     OffsetFetch notes it before the coordinator reads an offset, and the tracker compares it.
 //  3. Stale offsets are checked before a fault fires, and an injected error replaces the result. The
 //     tracker never sees an injected error, which says nothing about the client's position.
 //  4. A Fetch holds no buffers while a fault delays it, and reserves the memory for its partitions afterwards.

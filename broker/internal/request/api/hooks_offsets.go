@@ -65,7 +65,8 @@ func (h hooks) onOffsetsFetched(member *string, g *kmsg.OffsetFetchResponseGroup
 		}
 		for _, t := range g.Topics {
 			for _, p := range t.Partitions {
-				h.s.Stale.Committed(h.tracked, g.Group, stale.Partition{Topic: t.Topic, Index: p.Partition}, p.Offset, h.s.Now())
+				id := stale.Partition{Topic: t.Topic, Index: p.Partition}
+				h.s.Stale.Committed(h.tracked, g.Group, id, p.Offset, h.generation, h.s.Now())
 			}
 		}
 	}

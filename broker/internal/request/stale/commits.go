@@ -61,16 +61,21 @@ func (t *Tracker) startAt(key committer, offset int64) {
 	putWithin(t.limit(), &t.commits, key, last)
 }
 
-// Committed records the offset of a group that a client has asked for.
-func (t *Tracker) Committed(c *Conn, group string, id Partition, offset int64, now time.Time) {
+// Committed records the offset of a group that a client has asked for, in a request that began in a generation.
+// A reset removes all offsets, so one that an overlapping request has found belongs to the old log.
+func (t *Tracker) Committed(c *Conn, group string, id Partition, offset, began int64, now time.Time) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	h, isInterrupted := t.logs[id], t.Interrupts(began)
+	if hasEnded := t.Generation()%2 == 0; isInterrupted && hasEnded && h != nil && offset > h.Unchanged {
+		h.reader(c.client).unfetched = offset
+		return
+	}
 	isRebalancing := t.survivors[c.member] && offset < 0 && now.Sub(c.joined) < lookupWithin
-	t.recentOf(c, id).ask(asked{groupOf(group), offset, now, c.member, c.member != 0, isRebalancing})
+	t.recentOf(c, id).ask(asked{groupOf(group), offset, now, c.member, c.member != 0, isRebalancing, isInterrupted})
 	if c.member != 0 {
 		t.startAt(committer{c.member, id}, offset)
 	}
-	h := t.logs[id]
 	if h == nil || offset < 0 {
 		return
 	}

@@ -12,7 +12,7 @@
 //
 // A Fetch is stale if it continues where its connection stopped in the old log, or where its client id
 // stopped on a connection that it has left, or if it starts at a committed offset that a member had asked for
-// just before the reset. It gets OFFSET_OUT_OF_RANGE. If its consumer then asks for the
+// just before the reset, or any client during it. It gets OFFSET_OUT_OF_RANGE. If its consumer then asks for the
 // latest offset within lookupWithin, it gets the log's end as of the reset, and so skips no later record.
 // So does a member from before the reset that has just rejoined, and finds no committed offset. A lookup by
 // time that follows the error returns the start of the new log.

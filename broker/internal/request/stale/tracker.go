@@ -84,7 +84,7 @@ type reader struct {
 	gap       int64 // an unexplained start in the new log, or 0: see Skipped
 
 	// At the reset:
-	unfetched int64           // a group's offset that a member had just asked for, or 0
+	unfetched int64           // a group's offset that it has got just before or during the reset, or 0
 	latest    *position       // of its last Fetch
 	open      int             // connections with a position, to the broker of latest
 	groups    map[string]bool // in which a member read the partition
@@ -243,7 +243,8 @@ func (t *Tracker) End(r *Reset) {
 	t.markPositions(r)
 	for key, x := range t.recent {
 		for _, a := range x.asked {
-			if h := t.logs[key.Partition]; h != nil && a.offset > h.Unchanged && t.survivors[a.member] && r.At.Sub(a.at) < lookupWithin {
+			mayFetch := (a.isInterrupted || t.survivors[a.member]) && r.At.Sub(a.at) < lookupWithin
+			if h := t.logs[key.Partition]; h != nil && a.offset > h.Unchanged && mayFetch {
 				h.reader(key.client).unfetched = a.offset
 			}
 		}

@@ -9,11 +9,12 @@ import (
 	"time"
 )
 
-// play runs a story about one partition. A step is "reset", "pause", "delete" for its topic, "evict" for the
-// removal of all members, "restart" for the broker's process, "fixtures" for three records in the next reset,
-// "skipped" to ask whether g has skipped records, or a connection, an operation and numbers. It ends with "!" if it
-// must be found stale. Sessions last three seconds. A connection's name begins with its client id, and ends with ' on
-// the second broker. All members are in group g. Commits without a member are for the group "other", except with "set".
+// play runs a story about one partition. A step is "reset", "begin" to begin the next one early, "pause", "delete" for
+// its topic, "evict" for the removal of all members, "restart" for the broker's process, "fixtures" for three
+// records in the next reset, "skipped" to ask whether g has skipped records, or a connection, an operation and numbers.
+// It ends with "!" if it must be found stale. Sessions last three seconds. A connection's name begins with its client
+// id, and ends with ' on the second broker. All members are in group g. Commits without a member are for the group
+// "other", except with "set".
 func play(t *testing.T, story string) {
 	var tracker Tracker
 	id, now, conns, members := Partition{"t", 0}, time.Unix(1e9, 0), map[string]*Conn{}, []Member{}
@@ -46,9 +47,15 @@ func play(t *testing.T, story string) {
 			}
 			continue
 		}
+		if words[0] == "begin" {
+			tracker.Begin()
+			continue
+		}
 		if words[0] == "reset" {
 			resets++
-			tracker.Begin()
+			if tracker.Generation()%2 == 0 {
+				tracker.Begin()
+			}
 			tracker.End(&Reset{At: now, Logs: logs, Members: members, OldFloor: resets - 1, NewFloor: resets})
 			logs = map[Partition]Log{id: {OldEnd: 9}}
 			continue
@@ -90,7 +97,9 @@ func play(t *testing.T, story string) {
 		case "time": // the offset of the first record after a time
 			got = tracker.ListedByTime(c, id, n[0], now) != n[0]
 		case "committed": // the offset of g, or of the group after the colon
-			tracker.Committed(c, cmp.Or(member, "g"), id, n[0], now)
+			tracker.Committed(c, cmp.Or(member, "g"), id, n[0], tracker.Generation(), now)
+		case "overtaken": // the offset of g, in a request that began before the last reset
+			tracker.Committed(c, "g", id, n[0], tracker.Generation()-2, now)
 		case "fault":
 			tracker.Faulted(name[:1], false, now)
 		case "stop": // its broker
@@ -120,6 +129,12 @@ func TestStories(t *testing.T) {
 		"namesake after a removed member": cut + "a2 fetch 0 5; a2 fetch 5; a2 close; reset; a3 fetch 5",
 		"administrator after a crash": "a0 join:m; a0 committed:other 0; a1 fetch 0 3; a2 latest 3; a0 close; a1 close; evict; reset; " +
 			"a2 commit 3",
+
+		"asks during a reset":            member + "a1 fetch 3; begin; a2 committed 2; reset; a1 fetch 2!; a2 latest 0; a1 fetch 0",
+		"reset overtakes a lookup":       member + "a1 fetch 3; reset; a0 overtaken 2; a1 fetch 2!; a0 latest 0; a1 fetch 0",
+		"overtaken at its own position":  member + "a1 fetch 3; reset; a0 overtaken 3; a1 fetch 3!; a0 commit:m 3!",
+		"asks again after the reset":     "begin; a0 committed 2; reset; a0 committed 2; a1 fetch 2",
+		"administrator before the reset": "a0 committed 2; reset; a1 fetch 2",
 
 		"retries at a new coordinator": member + "reset; a0 commit:m 3!; a1 fetch 0 3; a2' commit:m 3!; a2' commit:m 3",
 		"later at a new coordinator":   member + "reset; a0 commit:m 3!; a1 fetch 0 3; pause; a2' commit:m 3",
@@ -262,7 +277,7 @@ func TestEndedClientsAreForgotten(t *testing.T) {
 		last = &Conn{}
 		tracker.Identify(last, []byte(name), 1, nil)
 		tracker.Member(last, name, "m", true, now)
-		tracker.Committed(last, name, id, -1, now)
+		tracker.Committed(last, name, id, -1, tracker.Generation(), now)
 		tracker.Fetch(last, id, 3, now)
 		tracker.Commit(last, Commit{Group: name, Partition: id, Offset: 3})
 		tracker.Left(name, "m")

@@ -58,6 +58,7 @@ type asked struct {
 	willStart bool   // it is a member, or has listed offsets since, as a consumer does if the group has no offset
 	// A member from before the reset has just rejoined, and the reset has removed its offset.
 	isRebalancing bool
+	isInterrupted bool // see Tracker.Interrupts
 }
 
 func (t *Tracker) recentOf(c *Conn, id Partition) *recent {
