@@ -52,6 +52,11 @@ func (e *ReplacedError) Error() string {
 	return text + " To set this node's data aside and join the other cluster, set " + offline.GiveUp(e.Own) + " on this node (docs/operate/lost-data.md)"
 }
 
+// hasRemedyFor reports whether the error says how all these nodes can return.
+func (e *ReplacedError) hasRemedyFor(nodes []int32) bool {
+	return !slices.ContainsFunc(nodes, func(id int32) bool { return !slices.Contains(e.Nodes, id) })
+}
+
 // Remedies implements remedy.Error.
 func (e *ReplacedError) Remedies() []remedy.Remedy {
 	all := []remedy.Remedy{mountOldVolumes}

@@ -303,7 +303,15 @@ func (w *Watch) log(problem error) {
 
 // ReportSilence logs how to continue without silent voters. They may merely be stopped, so unlike Report, it is no
 // finding, and does not extend the registration timeout.
+//
+// A recovery also takes the nodes of another cluster for silent. It would exclude them, and they would then get no
+// join request, so their own remedy would no longer work.
 func (w *Watch) ReportSilence(lost *LostQuorumError) {
+	if problem := w.problem.Load(); problem != nil && len(lost.Silent) > 0 {
+		if replaced, ok := errors.AsType[*ReplacedError](*problem); ok && replaced.hasRemedyFor(lost.Silent) {
+			return
+		}
+	}
 	if w.logged.IsNew(time.Now(), time.Minute, lost.Error()) {
 		w.cfg.Log.Warn("the cluster waits for its voters", "error", lost)
 	}

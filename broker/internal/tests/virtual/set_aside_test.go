@@ -182,6 +182,23 @@ func TestSilenceProvesNothing(t *testing.T) {
 	}
 }
 
+// With a leftover lost.data.directories, the survivor also looks for silent voters.
+func TestVotersInAnotherClusterAreNotSilent(t *testing.T) {
+	Run(t, inImage(Options{Layout: redpandaSeeds(1)}, "lost.data.policy=wait"), func(c *Cluster) {
+		c.useEveryPartition("before")
+		c.giveUp(map[int32]string{2: "5Hn3kQ0vTjW0bq1cYxw7Fg"})
+		c.AwaitInSync()
+		c.recreate(othersRun, 1, 3)
+		c.Sleep(30 * time.Second)
+		if c.Logged("too few voters respond") > 0 {
+			c.Errorf("node 2 advises to exclude nodes that respond")
+		}
+		c.giveUp(c.remedies(0))
+		c.AwaitInSync()
+		c.expectValue(c.useEveryPartition("after"), "before", 0, 2)
+	})
+}
+
 // Another cluster has had a node with this id at this address.
 func TestStrangerKeepsItsData(t *testing.T) {
 	for name, change := range map[string]func(*Cluster){
