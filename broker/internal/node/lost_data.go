@@ -77,6 +77,7 @@ func (cl *cluster) openLineage() {
 	}
 	c := lineage.Config{Settings: cl.cfg.Settings, Calls: cl.calls, State: state, HasLogs: cl.storage.dirs.LostDisk(),
 		Rejoin: cl.cfg.Rejoin, AreExpendable: true, Seeds: cl.configuredSeeds, End: cl.endRun, Now: cl.cfg.Now, Log: cl.log}
+	c.HasIDs = cl.clusterID != "" && cl.settings.IsSet("node.id")
 	if c.HasLogs {
 		c.LogsOf = cl.storage.dirs.ClusterID()
 	}

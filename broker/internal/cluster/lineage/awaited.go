@@ -58,6 +58,24 @@ func (w *Watch) Expect(members []string) {
 	w.awaited.add(c, members...)
 }
 
+// NoteMember makes this empty node wait for a cluster whose metadata is at an address.
+func (w *Watch) NoteMember(c Cluster, address string) {
+	w.awaited.add(c, address)
+	w.awaited.note(address, NodeStatus{State: Member, Cluster: c})
+}
+
+// checkAdmission ends the run if the cluster that has admitted this node is gone before it has sent any metadata. A
+// second cluster can admit a node just before it yields.
+func (w *Watch) checkAdmission(ctx context.Context) {
+	if c, _ := w.Awaited(); c.ID == "" || !w.HasNoData() {
+		return
+	}
+	if rejoin, ok := errors.AsType[*Rejoin](w.LookForMembers(ctx, w.cfg.Seeds())); ok && w.HasNoData() {
+		rejoin.IsEmpty = w.cfg.HasIDs // otherwise the directories have the ids from the admission
+		w.end(rejoin)
+	}
+}
+
 // LookForMembers asks the seeds and the known members of an empty node. If all of those members have lost their data
 // too, it returns a Rejoin, because the node may then bootstrap a cluster or join another.
 func (w *Watch) LookForMembers(ctx context.Context, seeds []string) error {

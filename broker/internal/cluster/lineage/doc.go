@@ -6,7 +6,7 @@
 //  3. A member of a cluster sends join requests to the nodes that it misses. The receiver decides, and yields only if
 //     it is fresh and the cluster is older, so two clusters never yield to each other.
 //  4. Any other node leaves only if an operator has given up its directories, or to take data back that it has set aside.
-//     One without data starts over if a recovery has excluded it.
+//     One without data starts over if a recovery has excluded it, or if the cluster that has admitted it is gone.
 //  5. An empty node that knows of a member neither bootstraps nor votes, until all known members have lost their data too.
 //  6. This package changes no file. It ends the node's run with a Rejoin, and the next run sets the data aside.
 //

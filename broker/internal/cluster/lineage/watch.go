@@ -30,6 +30,7 @@ type Config struct {
 	State    State   // until Attach
 	HasLogs  bool    // an Empty node has lost only its metadata, and must not bootstrap a cluster
 	LogsOf   string  // the id of their cluster, if it is known
+	HasIDs   bool    // the configs or directories have the ids of the node and its cluster, so no admission assigns them
 	Rejoin   *Rejoin // with which the previous run has ended, or nil
 
 	Dirs          []string // the ids of the node's directories
@@ -164,6 +165,8 @@ func (w *Watch) Run(ctx context.Context) {
 		var v *verdict
 		var silent []int32
 		switch {
+		case own.State == Empty:
+			w.checkAdmission(ctx)
 		case own.State != Member:
 		case !own.Led:
 			v, silent = w.survey(ctx, own)

@@ -60,9 +60,10 @@ func (w *Watch) act(own NodeStatus, rejoin *Rejoin, e decision.Evidence) decisio
 	switch action {
 	case decision.Await:
 		w.awaited.add(rejoin.To, rejoin.Join...)
-		w.awaited.note(rejoin.Join[0], NodeStatus{State: Member, Cluster: rejoin.To})
+		w.NoteMember(rejoin.To, rejoin.Join[0])
 	case decision.Restart:
-		rejoin.IsEmpty = true
+		q := w.quorum.Load()
+		rejoin.IsEmpty = q == nil || q.ID == *rejoin.Node // otherwise the directories have the id of another member
 		w.end(rejoin)
 	case decision.SetAside:
 		rejoin.From = own.Cluster

@@ -52,6 +52,9 @@ func redpandaSeeds(seeds ...int32) func(*Cluster, int32) []string {
 	}
 }
 
+// redpandaWithoutIDs has one seed, which assigns the node ids.
+func redpandaWithoutIDs(c *Cluster, id int32) []string { return redpandaSeeds(1)(c, id)[1:] }
+
 // inImage adds the image's default policy without volumes, and the replication factors of Apache's examples.
 func inImage(o Options, set ...string) Options {
 	o.Set = append([]string{"internal.lost.data.policy.default=continue", "offsets.topic.replication.factor=1",

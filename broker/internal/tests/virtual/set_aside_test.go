@@ -328,8 +328,7 @@ func TestSurvivorsWaitApplies(t *testing.T) {
 }
 
 func TestRecreatedWithoutNodeIDs(t *testing.T) {
-	withoutIDs := func(c *Cluster, id int32) []string { return redpandaSeeds(1)(c, id)[1:] }
-	Run(t, inImage(Options{Layout: withoutIDs}), func(c *Cluster) {
+	Run(t, inImage(Options{Layout: redpandaWithoutIDs}), func(c *Cluster) {
 		c.useEveryPartition("before")
 		c.recreate(othersRun, 1)
 		c.AwaitInSync()
