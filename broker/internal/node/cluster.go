@@ -187,7 +187,7 @@ func (cl *cluster) discover(ctx context.Context) (*bootstrap.Founding, error) {
 	if cl.storage.awaitsKafkaTakeover() { // Kafka's data has its own agreement among the voters
 		find = cl.discoverWithKafka
 	} else if cl.startedEmpty {
-		c.AwaitVoters, c.Await, c.Admitted = cl.lineage.AwaitVoters, cl.emptied.await, cl.lineage.NoteMember
+		c.AwaitVoters, c.Await, c.Admitted = cl.lineage.AwaitVoters, cl.emptied.await, cl.lineage.NoteAdmission
 		_, c.Join = cl.lineage.Awaited()
 		cl.emptied.prepare()
 	}

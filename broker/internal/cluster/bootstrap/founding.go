@@ -46,8 +46,8 @@ type Config struct {
 	// Await is called whenever no seed has admitted the node. It returns the members of the cluster that the node
 	// waits for, or a decision if it recovers that cluster. It may be nil.
 	Await func(ctx context.Context, seeds []string) (members []string, recovered *Founding, err error)
-	// Admitted gets the cluster that has admitted the node, and the address of a member. It may be nil.
-	Admitted func(c lineage.Cluster, member string)
+	// Admitted gets the cluster that has admitted the node, and the address of its leader. It may be nil.
+	Admitted func(c lineage.Cluster, leader string)
 }
 
 // Meet looks for a cluster that the settings do not name, and calls join with its addresses until join
@@ -241,8 +241,8 @@ func (f *Founding) askToJoin(ctx context.Context, c *Config, seeds []string) (do
 			f.Since = a.Index
 			f.Recovery = a.Recovery
 			f.Settings = c.Settings.WithNodeID(a.Node, "the cluster")
-			if c.Admitted != nil && a.Origin != nil {
-				c.Admitted(lineage.Cluster{ID: a.Cluster, Origin: *a.Origin}, address)
+			if c.Admitted != nil && a.By != "" {
+				c.Admitted(lineage.Cluster{ID: a.Cluster, Origin: a.Origin}, a.By)
 			}
 			c.Log.Info("joined a cluster", "cluster", a.Cluster, "node", a.Node, "by", address)
 			return true, nil

@@ -58,10 +58,13 @@ func (w *Watch) Expect(members []string) {
 	w.awaited.add(c, members...)
 }
 
-// NoteMember makes this empty node wait for a cluster whose metadata is at an address.
-func (w *Watch) NoteMember(c Cluster, address string) {
-	w.awaited.add(c, address)
-	w.awaited.note(address, NodeStatus{State: Member, Cluster: c})
+// NoteAdmission makes this empty node wait for the cluster that has assigned its ids. A node that has its own can get
+// the metadata from any cluster with that id.
+func (w *Watch) NoteAdmission(c Cluster, leader string) {
+	if awaited, _ := w.Awaited(); awaited == c || !w.cfg.HasIDs {
+		w.awaited.add(c, leader)
+		w.awaited.note(leader, NodeStatus{State: Member, Cluster: c})
+	}
 }
 
 // checkAdmission ends the run if the cluster that has admitted this node is gone before it has sent any metadata. A
@@ -70,20 +73,27 @@ func (w *Watch) checkAdmission(ctx context.Context) {
 	if c, _ := w.Awaited(); c.ID == "" || !w.HasNoData() {
 		return
 	}
-	if rejoin, ok := errors.AsType[*Rejoin](w.LookForMembers(ctx, w.cfg.Seeds())); ok && w.HasNoData() {
-		rejoin.IsEmpty = w.cfg.HasIDs // otherwise the directories have the ids from the admission
-		w.end(rejoin)
+	w.askMembers(ctx, w.cfg.Seeds())
+	if _, members := w.Awaited(); len(members) == 0 && w.HasNoData() {
+		// Otherwise the directories have the ids from the admission.
+		w.end(&Rejoin{IsEmpty: w.cfg.HasIDs, Evidence: "the cluster that has admitted this node is gone"})
 	}
 }
 
-// LookForMembers asks the seeds and the known members of an empty node. If all of those members have lost their data
-// too, it returns a Rejoin, because the node may then bootstrap a cluster or join another.
-func (w *Watch) LookForMembers(ctx context.Context, seeds []string) error {
+// askMembers updates the awaited cluster with the responses of its known members and the seeds.
+func (w *Watch) askMembers(ctx context.Context, seeds []string) map[string]NodeStatus {
 	w.awaited.mu.Lock()
 	seeds = slices.AppendSeq(slices.Clip(seeds), maps.Keys(w.awaited.members))
 	w.awaited.mu.Unlock()
 	found := w.ask(ctx, seeds, nil)
 	w.learn(found)
+	return found
+}
+
+// LookForMembers asks the seeds and the known members of an empty node. If all of those members have lost their data
+// too, it returns a Rejoin, because the node may then bootstrap a cluster or join another.
+func (w *Watch) LookForMembers(ctx context.Context, seeds []string) error {
+	found := w.askMembers(ctx, seeds)
 	// All seeds may be empty, and a join request may not help: a node without node.id ignores those of a cluster that it does
 	// not know, and one with an authorizer admits only super users until it has the ACLs.
 	if c, _ := w.Awaited(); c.ID == "" {

@@ -60,10 +60,11 @@ func (w *Watch) act(own NodeStatus, rejoin *Rejoin, e decision.Evidence) decisio
 	switch action {
 	case decision.Await:
 		w.awaited.add(rejoin.To, rejoin.Join...)
-		w.NoteMember(rejoin.To, rejoin.Join[0])
+		w.awaited.note(rejoin.Join[0], NodeStatus{State: Member, Cluster: rejoin.To})
 	case decision.Restart:
 		q := w.quorum.Load()
-		rejoin.IsEmpty = q == nil || q.ID == *rejoin.Node // otherwise the directories have the id of another member
+		hasWrongID := q != nil && q.ID != *rejoin.Node && w.HasNoData() // from an admission to another cluster
+		rejoin.IsEmpty = !hasWrongID
 		w.end(rejoin)
 	case decision.SetAside:
 		rejoin.From = own.Cluster

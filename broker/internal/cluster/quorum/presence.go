@@ -50,8 +50,9 @@ type Admission struct {
 	// Index is the last entry of the leader's log before it gave the node a vote. So a node can
 	// tell such a vote from those that it had before its start.
 	Index int64 `json:",omitempty"`
-	// Origin is that of the cluster, or nil from an earlier release.
-	Origin *controller.Origin `json:",omitempty"`
+	// Origin is that of the cluster, and By the address of its leader. An earlier release sends neither.
+	Origin controller.Origin `json:",omitzero"`
+	By     string            `json:",omitempty"`
 	// Recovery is the last recovery of the cluster, or nil.
 	Recovery *Recovery `json:",omitempty"`
 	// LostQuorum says why there is no leader, if that is known.

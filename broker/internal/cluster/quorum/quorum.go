@@ -206,7 +206,7 @@ func (q *Quorum) Admit(p Presence) Admission {
 		if p.Votes && !q.Voters()[admitted] {
 			q.wakeKeeper()
 		}
-		return Admission{Cluster: img.ClusterID, Node: admitted, Index: last, Origin: new(img.Origin())}
+		return Admission{Cluster: img.ClusterID, Node: admitted, Index: last, Origin: img.Origin(), By: q.cfg.Calls.Address()}
 	}
 	return askAgain
 }

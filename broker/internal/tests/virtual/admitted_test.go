@@ -39,20 +39,50 @@ func TestAdmittedByAClusterThatIsGone(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			withAndWithoutClusterID(t, inImage(x.options), func(c *Cluster) {
 				last := c.lastToJoin() // the second cluster gives it another id
-				c.Stop(c.Nodes()...)
-				c.Wipe(1)
-				c.Wipe(last)
-				c.Start(1)
-				c.AwaitReady(1)
-				exit := c.startUnreachable(last, 1)
+				exit := c.joinSecondCluster(last)
 				x.end(c, c.Nodes(1, last))
-				c.Heal()
-				c.Sleep(30 * time.Second)
-				if brokers := c.Metadata(1).Brokers; len(exit) > 0 || len(brokers) != len(c.Nodes()) {
-					c.Fatalf("the node has not joined: the brokers are %v, and it has exited: %t", brokers, len(exit) > 0)
-				}
+				c.expectJoined(exit, 1, len(c.Nodes()))
 			})
 		})
+	}
+}
+
+// Configured ids are valid in the old cluster too, so the node needs no response from the second one.
+func TestAdmissionDoesNotBindConfiguredIDs(t *testing.T) {
+	Run(t, inImage(Options{Nodes: 4, Layout: redpandaSeeds(1)}, fixedClusterID), func(c *Cluster) {
+		exit := c.joinSecondCluster(4)
+		c.Crash(Kill, 1)
+		c.Start(2, 3)
+		c.expectJoined(exit, 2, 3)
+	})
+}
+
+func TestAdmittedNodeTimesOut(t *testing.T) {
+	Run(t, Options{}, func(c *Cluster) {
+		c.addHost(4)
+		exit := c.startUnreachable(4, 1, 2, 3)
+		c.Crash(Kill, 1, 2, 3)
+		c.Sleep(time.Minute)
+		c.expectExit(exit, "no leader of the cluster was found")
+	})
+}
+
+// joinSecondCluster stops all nodes. Node 1 then bootstraps another cluster, which admits a node but cannot reach it.
+func (c *Cluster) joinSecondCluster(id int32) (exit <-chan error) {
+	c.Stop(c.Nodes()...)
+	c.Wipe(1)
+	c.Wipe(id)
+	c.Start(1)
+	c.AwaitReady(1)
+	return c.startUnreachable(id, 1)
+}
+
+// expectJoined heals the links, and expects a node to list so many brokers.
+func (c *Cluster) expectJoined(exit <-chan error, asked int32, want int) {
+	c.Heal()
+	c.Sleep(30 * time.Second)
+	if brokers := c.Metadata(asked).Brokers; len(exit) > 0 || len(brokers) != want {
+		c.Fatalf("the node has not joined: the brokers are %v, and it has exited: %t", brokers, len(exit) > 0)
 	}
 }
 
