@@ -28,4 +28,12 @@
 //     coordinator, and it gets records twice after such a restart or injected Fetch errors.
 //   - A KafkaJS consumer, or librdkafka's share consumer, stops with UNKNOWN_SERVER_ERROR after a test made
 //     message.max.bytes too small for the coordinator.
+//
+// # Failures without an exception
+//
+// These are rare, and an exception for their symptoms would hide bugs of the broker:
+//
+//   - A librdkafka 2.16 consumer deadlocks if its broker stops while it validates an offset. It then sends and logs
+//     nothing. Its threads wait in rd_kafka_toppar_undelegate and rd_kafka_metadata_refresh_topics.
+//   - An aiokafka consumer has no partitions if a starved broker takes more than a second to auto-create its topic.
 package reset
