@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"weir/broker/internal/cluster/lineage"
 	"weir/broker/internal/cluster/meeting"
 	"weir/controller"
 	"weir/controller/raft"
@@ -53,10 +54,12 @@ func (cl *cluster) registerInZooKeeper() {
 	}
 }
 
-// confirmBootstrap returns an error if ZooKeeper has meanwhile let another broker bootstrap the cluster.
+// confirmBootstrap makes the node start over if another broker has meanwhile registered a cluster in ZooKeeper.
 func (cl *cluster) confirmBootstrap(ctx context.Context) error {
 	if !cl.isInZooKeeper && cl.zooKeeper.IsClaiming() {
-		if err := cl.zooKeeper.Confirm(ctx, cl.clusterID, cl.nodeID); err != nil {
+		if err := cl.zooKeeper.Confirm(ctx, cl.clusterID, cl.nodeID); errors.Is(err, meeting.ErrRival) {
+			return &lineage.Rejoin{IsEmpty: true, Evidence: err.Error()} // see discardUnconfirmed
+		} else if err != nil {
 			return err
 		}
 	}

@@ -158,6 +158,9 @@ func (p *Place) startAlone(why error) {
 // IsClaiming reports whether Meet has won a claim, which must be confirmed.
 func (p *Place) IsClaiming() bool { return p != nil && p.own.State == zookeeper.Claiming }
 
+// ErrRival reports that a claimant must discard its cluster, and join that of another broker.
+var ErrRival = errors.New("has another cluster")
+
 // Confirm returns nil when the claim still holds, or has been won again, after the bootstrap of a cluster.
 func (p *Place) Confirm(ctx context.Context, cluster string, node int32) error {
 	p.own.Cluster, p.own.Node = cluster, node // brokers with cluster.join may have joined it already
@@ -168,11 +171,12 @@ func (p *Place) Confirm(ctx context.Context, cluster string, node int32) error {
 		switch {
 		case err == nil && !hasRival:
 			return nil
-		case err == nil:
-			err = fmt.Errorf("the broker at %s has another cluster", rival.Address)
+		case rival.Cluster != "":
+			return fmt.Errorf("the broker at %s %w", rival.Address, ErrRival)
+		case err == nil: // that broker has not bootstrapped yet, and may still withdraw
+			err = fmt.Errorf("the broker at %s is bootstrapping another cluster", rival.Address)
 		}
-		// A claimant without a cluster has not bootstrapped yet, and may still withdraw.
-		if rival.Cluster != "" || steady.Sleep(ctx, retryPause) != nil {
+		if steady.Sleep(ctx, retryPause) != nil {
 			return remedy.With(fmt.Errorf("cannot confirm this broker's new cluster through zookeeper.connect=%s: %w. It has served "+
 				"no clients: start it again, and it discards that cluster and looks for the other brokers", p.cfg.Connect, err),
 				remedy.Advice("Start this broker again with docker compose up -d."))

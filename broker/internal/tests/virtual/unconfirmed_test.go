@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+	"time"
 
 	"weir/internal/sys/direntry"
 	"weir/internal/testkit/testseed"
@@ -48,6 +49,24 @@ func TestUnconfirmedClusterWithTopicsIsKept(t *testing.T) {
 		c.Check()
 		if _, err := os.Stat(mark); err == nil {
 			c.Errorf("%s remains", mark)
+		}
+	})
+}
+
+// The broker with data registers in ZooKeeper while the empty one bootstraps a cluster. An exit fails the test.
+func TestUnconfirmedBootstrapStartsOver(t *testing.T) {
+	Run(t, inImage(Options{Nodes: 2, Layout: withZooKeeper}), func(c *Cluster) {
+		const settleTime = 2 * time.Second // of package meeting
+		for delay := settleTime + 5*time.Millisecond; c.Logged("ZooKeeper has not confirmed") == 0; delay += lan.Delay {
+			if delay > settleTime+100*lan.Delay {
+				c.Fatalf("no broker has discarded its cluster")
+			}
+			c.Stop(1, 2)
+			c.Wipe(2)
+			c.Start(2)
+			c.Sleep(delay)
+			c.Start(1)
+			c.AwaitInSync()
 		}
 	})
 }
