@@ -75,7 +75,7 @@ func (w *Watch) checkAdmission(ctx context.Context) {
 	}
 	w.askMembers(ctx, w.cfg.Seeds())
 	if _, members := w.Awaited(); len(members) == 0 && w.HasNoData() {
-		// Otherwise the directories have the ids from the admission.
+		// Ids from the admission are in the directories, so the next run must set those aside.
 		w.end(&Rejoin{IsEmpty: w.cfg.HasIDs, Evidence: "the cluster that has admitted this node is gone"})
 	}
 }

@@ -50,7 +50,7 @@ type Admission struct {
 	// Index is the last entry of the leader's log before it gave the node a vote. So a node can
 	// tell such a vote from those that it had before its start.
 	Index int64 `json:",omitempty"`
-	// Origin is that of the cluster, and By the address of its leader. An earlier release sends neither.
+	// Origin is the cluster's origin, and By is the leader's address. An earlier release sends neither.
 	Origin controller.Origin `json:",omitzero"`
 	By     string            `json:",omitempty"`
 	// Recovery is the last recovery of the cluster, or nil.
