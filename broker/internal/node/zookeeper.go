@@ -127,7 +127,7 @@ func (st *storage) discardUnconfirmed() error {
 	if d := st.cfg.Rejoin; !st.starts || d != nil && !d.IsEmpty { // a rejoin sets the cluster aside itself
 		return nil
 	}
-	path, err := st.aside().DiscardUnconfirmed(st.cfg.Now(), mayHaveServed)
+	path, err := st.aside().DiscardUnconfirmed(st.cfg.Now(), st.mayHaveServed)
 	if err != nil {
 		return fmt.Errorf("cannot set aside the cluster that ZooKeeper has not confirmed: %w; make this node's directories "+
 			"writable, or start it on empty ones", err)
@@ -141,10 +141,13 @@ func (st *storage) discardUnconfirmed() error {
 
 // mayHaveServed reports whether an unconfirmed cluster has topics or other nodes. Clients can have reached it through
 // a node with cluster.join, or through an earlier release, which ignores the mark.
-func mayHaveServed(metadataPath string) bool {
+func (st *storage) mayHaveServed(metadataPath string) bool {
 	stored, err := raft.Salvage(metadataPath, true)
 	if err != nil || len(stored.Servers) > 1 {
 		return true
+	}
+	if st.settings.String("fixtures") != "" { // their topics precede the confirmation
+		return false
 	}
 	img, err := stored.Image()
 	return err != nil || len(slices.Collect(img.Topics())) > 0

@@ -12,9 +12,18 @@ import (
 	"weir/internal/testkit/testseed"
 )
 
+// topicFixture returns the setting for fixtures with a topic, which a broker creates before its cluster is confirmed.
+func topicFixture(t *testing.T) string {
+	dir := t.TempDir()
+	if err := os.WriteFile(filepath.Join(dir, "topics.jsonl"), []byte(`{"topic": "orders"}`), 0o644); err != nil {
+		t.Fatal(err)
+	}
+	return "fixtures=" + dir
+}
+
 // The first broker is killed at every third file operation of its bootstrap, and another one bootstraps the cluster.
 func TestUnconfirmedBootstrapIsDiscarded(t *testing.T) {
-	Run(t, inImage(Options{Nodes: 2, Layout: withZooKeeper}), func(c *Cluster) {
+	Run(t, inImage(Options{Nodes: 2, Layout: withZooKeeper}, topicFixture(t)), func(c *Cluster) {
 		for nth, wasMarked := 1+int(testseed.Get(t)%3), false; ; nth += 3 {
 			c.Stop(1, 2)
 			c.Wipe(1)
@@ -55,11 +64,11 @@ func TestUnconfirmedClusterWithTopicsIsKept(t *testing.T) {
 
 // The broker with data registers in ZooKeeper while the empty one bootstraps a cluster. An exit fails the test.
 func TestUnconfirmedBootstrapStartsOver(t *testing.T) {
-	Run(t, inImage(Options{Nodes: 2, Layout: withZooKeeper}), func(c *Cluster) {
+	Run(t, inImage(Options{Nodes: 2, Layout: withZooKeeper}, topicFixture(t)), func(c *Cluster) {
 		const settleTime = 2 * time.Second // of package meeting
-		for delay := settleTime + 5*time.Millisecond; c.Logged("ZooKeeper has not confirmed") == 0; delay += lan.Delay {
+		for delay := settleTime + 5*time.Millisecond; c.Logged("has another cluster") == 0; delay += lan.Delay {
 			if delay > settleTime+100*lan.Delay {
-				c.Fatalf("no broker has discarded its cluster")
+				c.Fatalf("no broker has started over")
 			}
 			c.Stop(1, 2)
 			c.Wipe(2)
@@ -67,6 +76,9 @@ func TestUnconfirmedBootstrapStartsOver(t *testing.T) {
 			c.Sleep(delay)
 			c.Start(1)
 			c.AwaitInSync()
+		}
+		if c.Logged("ZooKeeper has not confirmed") == 0 {
+			c.Errorf("the broker has kept its cluster")
 		}
 	})
 }
