@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -39,7 +40,7 @@ func (e *emptied) prepare() {
 			if slices.Contains(d.Join, address) && d.Listener != login.UnknownListener {
 				return d.Listener
 			}
-			return login.PendingListener
+			return e.lineage.ListenerAt(address)
 		})
 	}
 }
@@ -55,13 +56,22 @@ func (e *emptied) serveRemains(dst, question []byte, from stream.Identity) ([]by
 	return nil, rpc.ErrStarting
 }
 
+// maxRoundPause also follows the first metadata that a node gets, which may be stale. The members that it does not list
+// send a join request every second, and a recovery must not exclude them.
+const maxRoundPause = 3 * time.Second
+
 // await implements bootstrap.Config.Await.
 func (e *emptied) await(ctx context.Context, seeds []string) (members []string, recovered *bootstrap.Founding, err error) {
 	if time.Now().After(e.next) {
+		before := e.remains.Load()
 		if err = e.lineage.LookForMembers(ctx, seeds); err == nil {
 			recovered, err = e.tryRecovery(ctx)
 		}
-		e.next = time.Now().Add(min(300*time.Millisecond+time.Since(e.began)/10, 3*time.Second))
+		pause := min(300*time.Millisecond+time.Since(e.began)/10, maxRoundPause)
+		if hasFirstMetadata := before.ClusterID != e.remains.Load().ClusterID; hasFirstMetadata {
+			pause = maxRoundPause
+		}
+		e.next = time.Now().Add(pause)
 	}
 	_, members = e.lineage.Awaited()
 	return members, recovered, err
@@ -107,7 +117,7 @@ func (cl *cluster) planRecovery(
 	}
 	return recovery.Automatic{
 		Request:    recovery.Request{Self: self, Settings: cl.settings, NowMs: cl.cfg.Now().UnixMilli(), Ask: ask(true), Standbys: func() []string { return nil }},
-		AskBriefly: ask(false), Adopt: adopt,
+		AskBriefly: ask(false), Adopt: adopt, IsFirst: self.Emptied && self.ClusterID == "",
 	}.NewPlan(ctx)
 }
 
@@ -133,7 +143,10 @@ func (e *emptied) adopt(stored raft.Copy, img *controller.Image) quorum.Remains 
 		r.Unreadable = []string{"its logs, which are not open yet"}
 	}
 	e.logins.SetMetadata(func() *controller.Image { return img })
-	e.logins.SetListenerKinds(e.storedListeners(stored, login.PendingListener))
+	storedKind := e.storedListeners(stored, login.UnknownListener)
+	e.logins.SetListenerKinds(func(address string) login.ListenerKind {
+		return cmp.Or(storedKind(address), e.lineage.ListenerAt(address))
+	})
 	e.remains.Store(new(r))
 	r.Stopped = true
 	return r

@@ -1,6 +1,7 @@
 package lineage
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"weir/broker/internal/request/login"
 	"weir/controller"
 	"weir/internal/sys/steady"
 )
@@ -18,6 +20,8 @@ type awaited struct {
 	mu      sync.Mutex
 	cluster Cluster         // never changes once it is set
 	members map[string]bool // by address: whether the node may still have the metadata
+
+	listeners sync.Map // by address: the login.ListenerKind of the last join request
 }
 
 // add makes c the awaited cluster unless there is one, and reports whether it is.
@@ -50,6 +54,13 @@ func (w *Watch) Awaited() (c Cluster, members []string) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	return a.cluster, slices.DeleteFunc(slices.Sorted(maps.Keys(a.members)), func(address string) bool { return !a.members[address] })
+}
+
+// ListenerAt returns the kind of listener that the member at an address has named in a join request, or else PendingListener.
+func (w *Watch) ListenerAt(address string) login.ListenerKind {
+	stored, _ := w.awaited.listeners.Load(address)
+	kind, _ := stored.(login.ListenerKind)
+	return cmp.Or(kind, login.PendingListener)
 }
 
 // Expect adds members to the awaited cluster.

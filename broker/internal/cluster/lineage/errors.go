@@ -19,7 +19,7 @@ type Rejoin struct {
 	IsEmpty  bool               // the node has nothing to set aside
 	Join     []string           // addresses of members of To
 	Node     *int32             // this node's id in To, if a member has told
-	Listener login.ListenerKind // of the brokers in To, likewise
+	Listener login.ListenerKind // of that member
 	Evidence string
 	// Plan is a *recovery.Plan, whose package imports this one. If it is set, the node stays in its cluster.
 	Plan any

@@ -73,7 +73,7 @@ type joinRequest struct {
 
 	NoQuorum  bool               `json:",omitempty"`
 	ZooKeeper string             `json:",omitempty"` // the caller's zookeeper.connect
-	Listener  login.ListenerKind `json:",omitempty"` // the caller's, if it is a broker's
+	Listener  login.ListenerKind `json:",omitempty"` // the caller's, unless it is a broker's that is not registered
 	Dirs      []string           `json:",omitempty"` // the ids of the directories that the node has had
 }
 

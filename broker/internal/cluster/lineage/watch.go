@@ -268,13 +268,17 @@ func (w *Watch) addressesOf(s raft.Server) []string {
 func (w *Watch) joinRequests(own NodeStatus) func(address string) *joinRequest {
 	q := w.quorum.Load()
 	img, servers := q.LastKnown(), q.Servers()
+	listener := login.RegisteredKind(img, own.Address)
+	if w.cfg.Calls.OnController() {
+		listener = login.ControllerListener
+	}
 	return func(address string) *joinRequest {
 		i := slices.IndexFunc(servers, func(s raft.Server) bool { return slices.Contains(w.addressesOf(s), address) })
 		if i < 0 {
 			return nil
 		}
 		return &joinRequest{Cluster: own.Cluster, Node: servers[i].ID, Address: address, Voters: []string{own.Address}, NoQuorum: !own.Led,
-			ZooKeeper: w.cfg.Settings.ZooKeeper().Connect, Listener: login.RegisteredKind(img, own.Address),
+			ZooKeeper: w.cfg.Settings.ZooKeeper().Connect, Listener: listener,
 			Dirs: img.RecordedDirs(servers[i].ID)}
 	}
 }

@@ -59,6 +59,7 @@ func (w *Watch) act(own NodeStatus, rejoin *Rejoin, e decision.Evidence) decisio
 	action := decision.Decide(w.facts(own, rejoin, e))
 	switch action {
 	case decision.Await:
+		w.awaited.listeners.Store(rejoin.Join[0], rejoin.Listener)
 		w.awaited.add(rejoin.To, rejoin.Join...)
 		w.awaited.note(rejoin.Join[0], NodeStatus{State: Member, Cluster: rejoin.To})
 	case decision.Restart:

@@ -31,13 +31,16 @@ type Automatic struct {
 	AskBriefly Ask // without the logs
 	// Adopt gets the newest metadata, and returns this node's remains.
 	Adopt func(raft.Copy, *controller.Image) quorum.Remains
+	// IsFirst is set until Adopt has been called. Only the metadata tells which credentials a broker accepts, so the node
+	// takes it from its seeds or their voters, and plans nothing yet.
+	IsFirst bool
 }
 
 // NewPlan returns nil and no error if this node has nothing to do, and a *lineage.LostQuorumError if the
 // cluster waits for an operator. Other errors are transient.
 func (q Automatic) NewPlan(ctx context.Context) (*Plan, error) {
 	brief := q.Request
-	brief.Ask = q.AskBriefly
+	brief.Ask, brief.onlyVoters = q.AskBriefly, q.IsFirst
 	all, err := takeInventory(ctx, brief)
 	if err != nil {
 		return nil, err
@@ -56,6 +59,9 @@ func (q Automatic) NewPlan(ctx context.Context) (*Plan, error) {
 		return nil, fmt.Errorf("metadata of node %d: %w", newest.Node, err)
 	}
 	q.Self = q.Adopt(metadata, img)
+	if q.IsFirst {
+		return nil, nil
+	}
 	all[0].Remains = q.Self
 	lost, absent := all.findObstacles(q.Request, metadata, img)
 	if lost == nil {

@@ -22,6 +22,15 @@ type member struct {
 	forkedFrom members // see findForks
 }
 
+func (m *member) voterAddresses() (addresses []string) {
+	for _, s := range m.Servers {
+		if s.Voter && s.ID != m.Node {
+			addresses = append(addresses, s.Address)
+		}
+	}
+	return addresses
+}
+
 // members begin with the node that runs the command. The others are ordered by id.
 type members []*member
 
@@ -61,8 +70,11 @@ func takeInventory(ctx context.Context, q Request) (members, error) {
 	asked := []string{q.Self.Address}
 	for {
 		addresses := append(q.Standbys(), q.Nodes...)
+		hasSurvivor := slices.ContainsFunc(all, func(m *member) bool { return !m.Emptied })
 		for _, m := range all {
-			if !q.NewCluster {
+			if q.onlyVoters && hasSurvivor {
+				addresses = append(addresses, m.voterAddresses()...)
+			} else if !q.NewCluster {
 				addresses = append(addresses, m.Known()...)
 			}
 		}

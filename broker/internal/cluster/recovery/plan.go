@@ -79,7 +79,8 @@ type Request struct {
 	NowMs        int64
 	NewClusterID string // used with NewCluster
 
-	automatic *controller.AutomaticRecovery // nil for a command
+	automatic  *controller.AutomaticRecovery // nil for a command
+	onlyVoters bool                          // see Automatic.IsFirst
 }
 
 // ErrMissing reports that a restore lacks nodes, which may be about to start.

@@ -55,6 +55,61 @@ func TestBrokerOfDedicatedControllersLosesItsDisk(t *testing.T) {
 	})
 }
 
+// The empty node learns a broker's address from a controller without a quorum, before it has any metadata.
+func TestEmptyNodeDoesNotGuessWithoutQuorum(t *testing.T) {
+	for _, id := range []int32{2, FirstController + 1} {
+		Run(t, Options{Controllers: 3, Nodes: 2}, func(c *Cluster) {
+			c.Crash(Kill, c.Nodes()...)
+			c.Wipe(id)
+			c.Start(1, FirstController, id)
+			c.Sleep(5 * time.Second)
+			c.Start(c.Nodes()...)
+			c.AwaitInSync()
+		})
+	}
+}
+
+// The emptied voters know voters 4 and 5 only by their join requests. Node 6 has no vote, so the metadata does not
+// describe its listener either.
+func TestEmptiedVotersReachOtherControllers(t *testing.T) {
+	Run(t, inImage(Options{Nodes: 6, Secure: true, ControllerListener: true}), func(c *Cluster) {
+		c.options.Set = append(c.options.Set, fmt.Sprintf("cluster.join=%s:9093,%s:9093,%s:9093", c.ip(1), c.ip(2), c.ip(3)))
+		c.CreateTopic("t", []int32{4, 5})
+		c.Write("t", 3)
+		c.recreate(othersRun, 1, 2, 3)
+		c.AwaitInSync()
+		c.expectRecords(map[string]int{"t": 3})
+	})
+}
+
+// The metadata of the first survivor does not list the second one, which alone has the topic.
+func TestRecoveryIncludesUnlistedSurvivor(t *testing.T) {
+	for _, o := range []Options{{Nodes: 4, Secure: true, ControllerListener: true}, {Nodes: 1, Controllers: 1}} {
+		Run(t, inImage(o), func(c *Cluster) {
+			stale := int32(o.Nodes)
+			voters := c.Nodes(stale)
+			if o.ControllerListener {
+				c.options.Set = append(c.options.Set, fmt.Sprintf("cluster.join=%s:9093,%s:9093", c.ip(1), c.ip(stale)))
+			}
+			c.Sleep(5 * time.Second)
+			c.Stop(stale)
+			fresh := c.Add()
+			c.AwaitReady(fresh)
+			c.CreateTopic("t", []int32{fresh})
+			c.Write("t", 3)
+			c.Crash(Kill, c.Nodes(stale)...)
+			for _, id := range voters {
+				c.Wipe(id)
+			}
+			c.Start(c.Nodes(fresh)...)
+			c.Sleep(time.Second)
+			c.Start(fresh)
+			c.AwaitInSync()
+			c.expectRecords(map[string]int{"t": 3})
+		})
+	}
+}
+
 // The leader's address is not in the configuration of the new broker, and a slow handshake is no reason to try
 // other credentials there.
 func TestBrokerIsRedirectedToDedicatedController(t *testing.T) {
