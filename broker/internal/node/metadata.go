@@ -9,6 +9,7 @@ import (
 	"net"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -26,7 +27,9 @@ import (
 	"weir/controller/raft"
 	"weir/controller/succession"
 	"weir/internal/report/nodehealth"
+	"weir/internal/sys/steady"
 	"weir/internal/text/remedy"
+	"weir/protocol"
 )
 
 // startMetadata starts this node's part of the metadata quorum, and waits until it has the metadata
@@ -319,7 +322,7 @@ func (cl *cluster) setOutdated(outdated bool) {
 // metadata offset at which the effects are visible.
 func (cl *cluster) decideRequest(ctx context.Context, req kmsg.Request) (kmsg.Response, int64, error) {
 	if request, ok := req.(*kmsg.BrokerRegistrationRequest); ok {
-		cl.watcher.CheckPredecessor(ctx, request)
+		return cl.decideRegistration(ctx, request)
 	}
 	if quorum.Decides(req.Key()) {
 		resp, err := cl.quorum.Decide(ctx, req)
@@ -329,6 +332,17 @@ func (cl *cluster) decideRequest(ctx context.Context, req kmsg.Request) (kmsg.Re
 		return cl.quorum.UnregisterBroker(ctx, request)
 	}
 	return cl.raft.Decide(ctx, req)
+}
+
+// decideRegistration delays the rejection of a broker whose release does not fit. That broker then exits, and only the
+// response to its concurrent request to join names the reason and the remedy.
+func (cl *cluster) decideRegistration(ctx context.Context, req *kmsg.BrokerRegistrationRequest) (kmsg.Response, int64, error) {
+	cl.watcher.CheckPredecessor(ctx, req)
+	resp, offset, err := cl.raft.Decide(ctx, req)
+	if r, ok := resp.(*kmsg.BrokerRegistrationResponse); ok && protocol.Code(r.ErrorCode) == protocol.UnsupportedVersion {
+		_ = steady.Sleep(ctx, time.Second) // the response holds even if the context ends
+	}
+	return resp, offset, err
 }
 
 // boundAddresses returns the addresses that the listeners with a name were bound to.
