@@ -238,8 +238,10 @@ func TestRunWithoutClient(t *testing.T) {
 
 // The command gets a signal, and can still use the broker.
 func TestRunSignals(t *testing.T) {
+	// The script polls, because dash defers the trap of a signal that arrives just before a blocking read.
+	const script = `trap 'weir topics >/dev/null && exit 9' %d; echo ready; while kill -0 $PPID; do :; done`
 	for _, s := range []syscall.Signal{syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP, syscall.SIGQUIT, syscall.SIGUSR1} {
-		r := newSuiteRun(t, fmt.Sprintf(`trap 'weir topics >/dev/null && exit 9' %d; echo ready; read line`, s)).start()
+		r := newSuiteRun(t, fmt.Sprintf(script, s)).start()
 		r.expect("ready")
 		if err := syscall.Kill(-r.Process.Pid, s); err != nil {
 			t.Fatal(err)
