@@ -23,7 +23,12 @@ func topicFixture(t *testing.T) string {
 
 // The first broker is killed at every third file operation of its bootstrap, and another one bootstraps the cluster.
 func TestUnconfirmedBootstrapIsDiscarded(t *testing.T) {
-	Run(t, inImage(Options{Nodes: 2, Layout: withZooKeeper}, topicFixture(t)), func(c *Cluster) {
+	killDuringBootstrap(t)
+	killDuringBootstrap(t, topicFixture(t))
+}
+
+func killDuringBootstrap(t *testing.T, set ...string) {
+	Run(t, inImage(Options{Nodes: 2, Layout: withZooKeeper}, set...), func(c *Cluster) {
 		for nth, wasMarked := 1+int(testseed.Get(t)%3), false; ; nth += 3 {
 			c.Stop(1, 2)
 			c.Wipe(1)
