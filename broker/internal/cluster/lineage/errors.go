@@ -25,6 +25,9 @@ type Rejoin struct {
 	Plan any
 }
 
+// SetsDataAside reports whether the next run begins with other data, or none. d may be nil.
+func (d *Rejoin) SetsDataAside() bool { return d != nil && !d.IsEmpty && d.Plan == nil }
+
 func (d *Rejoin) Error() string { return "this node leaves its cluster: " + d.Evidence }
 
 const mountOldVolumes = remedy.Advice("If the emptied nodes' old volumes still exist, stop those nodes, mount the volumes again, and run docker compose up -d.")

@@ -28,6 +28,7 @@ func (w *Watch) facts(own NodeStatus, rejoin *Rejoin, e decision.Evidence) decis
 		PolicyContinues: w.continues(),
 		OwnDirsGivenUp:  controller.AreGivenUp(w.cfg.Settings, w.cfg.Dirs),
 		StartedEmpty:    w.cfg.State == Empty && !w.cfg.HasLogs,
+		HasMoved:        w.cfg.Rejoin.SetsDataAside(),
 		IsYoung:         age < freshFor,
 		IsExpendable:    w.cfg.AreExpendable,
 		IsUnused:        own.State == Member && other == decision.Older && q.isUnused(),

@@ -425,6 +425,26 @@ func TestReplacedClusterKeepsItsObjects(t *testing.T) {
 	})
 }
 
+// lost.data.directories still lists the directories that the brokers take back, and broker 2 still misses broker 1.
+func TestBrokersTakeDataBackInTurn(t *testing.T) {
+	Run(t, inImage(oneController, fixedClusterID, "lost.data.policy=continue"), func(c *Cluster) {
+		c.useEveryPartition("before")
+		volume := c.replaceCluster()
+		c.useEveryPartition("meanwhile")
+		c.Stop(FirstController, 2)
+		volume()
+		c.Start(FirstController)
+		c.Sleep(15 * time.Second)
+		c.Start(2)
+		c.Sleep(15 * time.Second)
+		if moves := c.Logged("with the data that it had set aside earlier"); moves != 2 {
+			c.Fatalf("the two brokers have taken data back %d times", moves)
+		}
+		c.AwaitInSync()
+		c.expectValue(c.useEveryPartition("after"), "before", 0, 1, 2)
+	})
+}
+
 // An empty broker has claimed its directory for a second cluster, which has yielded before it sent any metadata.
 func TestClaimOfAnAbandonedCluster(t *testing.T) {
 	Run(t, inImage(oneController), func(c *Cluster) {

@@ -26,7 +26,7 @@ func (f Facts) onJoinRequest(r JoinRequest) Action {
 		return f.awaitOther()
 	case !f.canLeave():
 		return Ignore
-	case f.OwnDirsGivenUp:
+	case f.OwnDirsGivenUp && !f.HasMoved: // or two nodes that take their data back would call each other away forever
 		return SetAside
 	case f.Other != Older:
 		return LetOtherJoin

@@ -92,7 +92,7 @@ func (s *situation) waitsForCluster() bool {
 // keeps its volume.
 func (s *situation) afterRemedy() Action {
 	f := s.Facts
-	f.StartedEmpty = false
+	f.StartedEmpty, f.HasMoved = false, false
 	switch s.action {
 	case NeedsOwnDirs:
 		f.OwnDirsGivenUp = true
@@ -121,6 +121,9 @@ var properties = []struct {
 			return s.isSplit() && s.PolicyContinues && haveReturned
 		},
 		func(s *situation) bool { return s.action == SetAside }},
+	{"1: a node that has taken its data back keeps it, although lost.data.directories still lists it",
+		func(s *situation) bool { return s.isUsedMember() && s.HasMoved && !s.StartedEmpty && s.isRequest },
+		func(s *situation) bool { return !s.leaves() }},
 
 	{"2: a node with data leaves only if it is given up, is less than five minutes old, or has data of the other cluster",
 		func(s *situation) bool { return s.isUsedMember() && s.leaves() },
