@@ -173,10 +173,10 @@ test-skipped:
 	@selection=$$(GO='$(GO)' $(GO) run ./internal/repo/check -using '$(SHORTENING)') && $(GO) test -vet=off -p 1 -timeout 30m -skip '$(SKIP)' $$selection
 
 # The tag makes franz-go's locks work in virtual time. One thread and fewer garbage collections save a third of the CPU
-# time; make soak uses all threads.
+# time; make soak uses all threads. The tests need ten CPU minutes, and .ci/run gives them less than half of a CPU.
 test-virtual:
 	@$(call say,clusters in virtual time)
-	$(GO) test -vet=off -tags synctests -exec 'env GOMAXPROCS=1 GOGC=400' -count=1 -timeout $(if $(WEIR_VIRTUAL_SOAK),0,20m) \
+	$(GO) test -vet=off -tags synctests -exec 'env GOMAXPROCS=1 GOGC=400' -count=1 -timeout $(if $(WEIR_VIRTUAL_SOAK),0,50m) \
 	  $(if $(RUN),-v -run '$(value RUN)') ./$(VIRTUAL)
 
 test-clients: build
