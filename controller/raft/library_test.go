@@ -4,10 +4,12 @@ import (
 	"bytes"
 	"errors"
 	"io"
+	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"reflect"
+	"slices"
 	"strconv"
 	"sync/atomic"
 	"testing"
@@ -246,7 +248,7 @@ func TestLibraryMessages(t *testing.T) {
 	for _, name := range []string{"raft.go", "net_transport.go"} {
 		source = append(source, readFile(t, filepath.Join(string(bytes.TrimSpace(dir)), name))...)
 	}
-	for message := range ignoredMessages {
+	for _, message := range append(slices.Collect(maps.Keys(ignoredMessages)), updatingPeer) {
 		if !bytes.Contains(source, []byte(strconv.Quote(message))) {
 			t.Errorf("the library does not log %q", message)
 		}

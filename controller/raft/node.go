@@ -136,6 +136,8 @@ type Node struct {
 	handover handover
 	quiet    *quiet
 
+	confirmations confirmations
+
 	history        leaderHistory
 	checkedHistory []byte // the header of the last leader's history that fits this node's
 	survey         survey
@@ -290,7 +292,7 @@ func (n *Node) raftConfig() *raft.Config {
 	c.CommitTimeout = commitTimeout
 	c.BatchApplyCh = true
 	c.NotifyCh = n.notify
-	c.Logger = newRaftLogger(n.cfg.Logger, n.sole)
+	c.Logger = addressChanges{newRaftLogger(n.cfg.Logger, n.sole), &n.confirmations}
 	c.SnapshotThreshold = snapshotEntries
 	c.SnapshotInterval = 2 * time.Minute
 	c.TrailingLogs = trailingEntries

@@ -61,14 +61,14 @@ func addressWithID(id raft.ServerID, address raft.ServerAddress) raft.ServerAddr
 	return raft.ServerAddress(string(id) + "@" + string(address))
 }
 
-// AppendEntries sends entries, or a heartbeat without entries. If the configuration has a new
-// address for the node when the response arrives, the response counts as lost, and the library
-// sends the entries again. Otherwise the library would read the old address while it writes the new
-// one (hashicorp/raft#681).
+// AppendEntries sends entries, or a heartbeat without entries.
 func (t transport) AppendEntries(
 	id raft.ServerID, at raft.ServerAddress, q *raft.AppendEntriesRequest,
 	r *raft.AppendEntriesResponse,
 ) error {
+	if !isHeartbeat(q) { // heartbeats have their own goroutine
+		t.node.confirmations.end(id)
+	}
 	if slices.ContainsFunc(q.Entries, func(l *raft.Log) bool { return l.Type == snapshotEnd }) {
 		return errSnapshotEnd // the log was shortened just now, and the next attempt sends the snapshot
 	}
@@ -91,10 +91,7 @@ func (t transport) AppendEntries(
 	if err != nil || len(q.Entries) == 0 || !t.node.log.running.Load() {
 		return err
 	}
-	if now := configuredAddress(t.node.raft, id); now != at && now != "" {
-		return errMoved
-	}
-	return nil
+	return t.node.confirm(id, at)
 }
 
 // sendEntries sends one request, with the history unless it is a heartbeat.
@@ -133,8 +130,6 @@ func notStored(q *raft.AppendEntriesRequest, r *raft.AppendEntriesResponse) bool
 // errNotStored replaces a rejection, after which the library would send earlier entries. The node may
 // have those only in a snapshot that is newer than the leader's, and would then reject all requests.
 var errNotStored = errors.New("the node cannot store the entries; its disk may be full")
-
-var errMoved = errors.New("the address of the node has changed")
 
 // configuredAddress returns the address of a node in the latest configuration, or "" if it is not
 // listed.
