@@ -18,6 +18,7 @@
 //     test stopped a broker, moved a leader or deleted a topic.
 //   - A librdkafka producer reports an unknown topic that is not in the fixtures, after a test stopped a
 //     broker or took long. It hangs in its next transaction after a test crashed the only broker.
+//   - A librdkafka consumer stalls for up to five minutes after a test recreated its topic in a cluster.
 //   - librdkafka's share consumer stalls for up to five minutes after a leader has moved, if any earlier test
 //     deleted its topic.
 //   - An aiokafka consumer skips records after a test deleted its topic, or restarted its coordinator, just

@@ -38,7 +38,7 @@ func (s *suite) probe() (result, error) {
 	for _, topic := range topics {
 		if s.mustRejoin {
 			if err := s.await(topic, "positions"); err != nil {
-				return r, fmt.Errorf("consumer of %s: %w", topic, err)
+				return r, fmt.Errorf("consumer of %s: %w%s", topic, err, s.consumers[topic].Log())
 			}
 		}
 		ctx := s.patience()

@@ -149,6 +149,9 @@ func (c *Consumer) Read(ctx context.Context, n int) ([]Record, error) {
 	}
 }
 
+// Log returns the end of the consumer's standard error, to append to a message, or "".
+func (c *Consumer) Log() string { return c.log() }
+
 // Commit commits the offsets of all received records, including those that the next Read returns. If
 // ctx ends first, a driver is killed.
 func (c *Consumer) Commit(ctx context.Context) error { return c.commit(ctx) }
