@@ -9,8 +9,8 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// When a follower has confirmed entries, the library reads its record without the lock. That is a data race with a
-// change of the follower's address (hashicorp/raft#681), so the two take turns:
+// When a follower has confirmed entries or has a newer term, the library reads its record without the lock. That is a
+// data race with a change of the follower's address (hashicorp/raft#681), so the two take turns:
 //
 //  1. Once the configuration has the new address, a response from the old one counts as lost.
 //  2. The library replaces the record only after it has processed the last response that did count.
@@ -18,12 +18,12 @@ import (
 // updatingPeer is what the library logs between those two steps. It has no callback.
 const updatingPeer = "updating peer"
 
-// maxProcessing limits step 2, because a follower's goroutine that ends or sends a snapshot does not report its progress.
+// maxProcessing limits step 2, because a follower's goroutine that ends sends no further request.
 const maxProcessing = 500 * time.Millisecond
 
 var errMoved = errors.New("the address of the node has changed")
 
-// confirmations tracks the responses to entries that the library may still be processing.
+// confirmations tracks the responses that the library may still be processing.
 type confirmations struct {
 	pending sync.Map // by raft.ServerID: a chan struct{} that end closes
 }

@@ -88,7 +88,8 @@ func (t transport) AppendEntries(
 		*r = raft.AppendEntriesResponse{}
 		err = t.sendEntries(id, at, q, r)
 	}
-	if err != nil || len(q.Entries) == 0 || !t.node.log.running.Load() {
+	readsRecord := len(q.Entries) > 0 || r.Term > q.Term && !isHeartbeat(q) // see address_change.go
+	if err != nil || !readsRecord || !t.node.log.running.Load() {
 		return err
 	}
 	return t.node.confirm(id, at)
@@ -151,6 +152,7 @@ func (t transport) InstallSnapshot(
 	id raft.ServerID, at raft.ServerAddress, q *raft.InstallSnapshotRequest,
 	r *raft.InstallSnapshotResponse, data io.Reader,
 ) error {
+	t.node.confirmations.end(id)
 	return t.node.sendHistory(id, q.Term, func(history []byte) error {
 		sent := *q
 		sent.Leader = history
