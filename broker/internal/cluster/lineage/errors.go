@@ -52,7 +52,8 @@ func (e *ReplacedError) Error() string {
 	if len(e.Own) == 0 {
 		return text + " To join the other cluster, start this node on empty directories (docs/operate/lost-data.md)"
 	}
-	return text + " To set this node's data aside and join the other cluster, set " + offline.GiveUp(e.Own) + " on this node (docs/operate/lost-data.md)"
+	return text + " To set this node's data aside and join the other cluster, set " + offline.GiveUp(e.Own) +
+		" on this node, and restart it (docs/operate/lost-data.md)"
 }
 
 // hasRemedyFor reports whether the error says how all these nodes can return.

@@ -445,6 +445,24 @@ func TestBrokersTakeDataBackInTurn(t *testing.T) {
 	})
 }
 
+// Broker 2 stays in the old cluster, and keeps calling broker 1, whose directories there are given up.
+func TestBrokerStaysInTheClusterThatItHasChosen(t *testing.T) {
+	Run(t, inImage(oneController, fixedClusterID, "lost.data.policy=wait"), func(c *Cluster) {
+		c.useEveryPartition("before")
+		c.Stop(c.Nodes()...)
+		c.Wipe(FirstController)
+		c.Start(c.Nodes()...)
+		c.Sleep(15 * time.Second)
+		c.giveUp(map[int32]string{1: c.ownRemedy(1)})
+		c.Sleep(15 * time.Second)
+		if moves := c.Logged("has set its data aside"); moves != 1 {
+			c.Fatalf("broker 1 has set its data aside %d times", moves)
+		}
+		c.giveUp(map[int32]string{2: c.ownRemedy(2)})
+		c.AwaitInSync()
+	})
+}
+
 // An empty broker has claimed its directory for a second cluster, which has yielded before it sent any metadata.
 func TestClaimOfAnAbandonedCluster(t *testing.T) {
 	Run(t, inImage(oneController), func(c *Cluster) {

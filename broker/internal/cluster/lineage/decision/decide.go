@@ -5,8 +5,13 @@ func Decide(f Facts) Action {
 	if !f.IsCompatible {
 		return Ignore
 	}
+	// lost.data.directories may still list the data that a node has left or taken back. It moves a member only once, or
+	// the two clusters would call the node back and forth forever.
+	isConfigSpent := f.HasMoved && f.State == Member
+	f.OwnDirsGivenUp = f.OwnDirsGivenUp && !isConfigSpent
 	switch e := f.Evidence.(type) {
 	case JoinRequest:
+		e.LostDirsGivenUp = e.LostDirsGivenUp && !isConfigSpent
 		return f.onJoinRequest(e)
 	case MovedVoters:
 		return f.onMovedVoters(e)
@@ -26,7 +31,7 @@ func (f Facts) onJoinRequest(r JoinRequest) Action {
 		return f.awaitOther()
 	case !f.canLeave():
 		return Ignore
-	case f.OwnDirsGivenUp && !f.HasMoved: // or two nodes that take their data back would call each other away forever
+	case f.OwnDirsGivenUp:
 		return SetAside
 	case f.Other != Older:
 		return LetOtherJoin

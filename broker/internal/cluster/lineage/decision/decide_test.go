@@ -124,6 +124,9 @@ var properties = []struct {
 	{"1: a node that has taken its data back keeps it, although lost.data.directories still lists it",
 		func(s *situation) bool { return s.isUsedMember() && s.HasMoved && !s.StartedEmpty && s.isRequest },
 		func(s *situation) bool { return !s.leaves() }},
+	{"1: under wait, a member moves only once for each start",
+		func(s *situation) bool { return s.State == Member && s.HasMoved && !s.PolicyContinues },
+		func(s *situation) bool { return !s.leaves() }},
 
 	{"2: a node with data leaves only if it is given up, is less than five minutes old, or has data of the other cluster",
 		func(s *situation) bool { return s.isUsedMember() && s.leaves() },

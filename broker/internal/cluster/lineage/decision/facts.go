@@ -16,7 +16,7 @@ type Facts struct {
 	OwnDirsGivenUp  bool // lost.data.directories lists all directories that the node has now
 
 	StartedEmpty bool // this run began without metadata and logs
-	HasMoved     bool // this run began with a move from another cluster, so lost.data.directories has had its effect
+	HasMoved     bool // this run began with a move from another cluster
 	IsYoung      bool // this run and the node's cluster are less than five minutes old
 	IsExpendable bool // all its directories are expendable
 	IsUnused     bool // its cluster has no topics, ACLs or users. It matters only if the other cluster is Older
