@@ -45,9 +45,9 @@ var exceptions = []exception{
 		"another id for a topic corrupts the metadata cache of librdkafka 2.4 to 2.8 (its issue 4964)"},
 	{`confluent-kafka.*`, missesTopic, "producer", "it rejects records for a topic that was missing without sending " +
 		"a request, until its next refresh (RD_KAFKA_TOPIC_S_NOTEXISTS in rd_kafka_msg_partitioner)"},
-	{`confluent-kafka`, `(\w+) has failed after .*delete (orders|invoices).*count changed`, "$1", "a recreated topic stays " +
-		"missing if a lagging broker has reported it so (rd_kafka_topic_set_exists), and UNKNOWN_TOPIC_ID then causes no " +
-		"refresh (rd_kafka_metadata_leader_query_tmr_cb)"},
+	{`confluent-kafka`, `(?:(orders) has failed after .*delete orders|(invoices) has failed after .*delete invoices).*count changed`,
+		"$1$2", "a recreated topic stays missing if a lagging broker has reported it so (rd_kafka_topic_set_exists), " +
+			"and UNKNOWN_TOPIC_ID then causes no refresh (rd_kafka_metadata_leader_query_tmr_cb)"},
 	{`confluent-kafka-share`, `config broker all message.max.bytes`, "orders invoices", "a coordinator that cannot write " +
 		"returns UNKNOWN_SERVER_ERROR, which is fatal (rd_kafka_cgrp_handle_ShareGroupHeartbeat)"},
 	{`confluent-kafka-share`, `(\w+) has failed after .*((restart|crash|stop) \d of 3|move|delete (orders|invoices)).*count changed`, "$1",

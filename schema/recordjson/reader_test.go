@@ -111,6 +111,17 @@ func (g generator) line() string {
 // buffer, and so can return a byte that the second one has removed.
 var staleByte = regexp.MustCompile(`(?s)(64"\s*:.*){2}64"\s*:\s*\[[^]]*null`)
 
+// clearStaleBytes accepts the reader's zeros. Names, values, lengths and all other bytes must still be equal.
+func clearStaleBytes(want, got []listedHeader) {
+	for i := range min(len(want), len(got)) {
+		for j := range min(len(want[i].ValueBase64), len(got[i].ValueBase64)) {
+			if got[i].ValueBase64[j] == 0 {
+				want[i].ValueBase64[j] = 0
+			}
+		}
+	}
+}
+
 // compareWithReference checks the verdict, the fields and the headers of a line, and what becomes of its strings
 // and times. in has read other lines before.
 func compareWithReference(t *testing.T, in *reader, text []byte) {
@@ -135,7 +146,7 @@ func compareWithReference(t *testing.T, in *reader, text []byte) {
 	}
 	check("the unknown fields", unknown, wantUnknown)
 	if staleByte.Match(text) {
-		want.HeaderList = in.line.HeaderList
+		clearStaleBytes(want.HeaderList, in.line.HeaderList)
 	}
 	check("the fields", in.line, want)
 
